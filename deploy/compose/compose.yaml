@@ -1,5 +1,8 @@
 # A demonstration cluster: three servers, two backends and HAProxy.
-# It has no encryption and no ACLs, so its ports are published only on localhost. See docs/guides/containers.md.
+# It has no ACLs, so its ports are published only on localhost. See docs/guides/containers.md.
+#
+# It has no gossip key either, because a key in this file would be no secret, and ports 8300 and 8301 are not published.
+# encrypt_verify_incoming = false lets its containers join each other without one. In production, set encrypt instead.
 #
 #   docker compose up --wait
 #   curl http://localhost:8080/     a backend, through HAProxy
@@ -18,11 +21,15 @@ x-agent: &agent
 
 x-server: &server
   <<: *agent
-  command: agent -server -bootstrap-expect=3 -ui -client=0.0.0.0 -retry-join=server1 -retry-join=server2 -retry-join=server3
+  command: >-
+    agent -server -bootstrap-expect=3 -ui -client=0.0.0.0 -hcl=encrypt_verify_incoming=false
+    -retry-join=server1 -retry-join=server2 -retry-join=server3
 
 x-client: &client
   <<: *agent
-  command: agent -client=0.0.0.0 -retry-join=server1 -retry-join=server2 -retry-join=server3
+  command: >-
+    agent -client=0.0.0.0 -hcl=encrypt_verify_incoming=false
+    -retry-join=server1 -retry-join=server2 -retry-join=server3
 
 x-backend: &backend
   image: docker.io/library/busybox:1.37

@@ -172,7 +172,7 @@ class Lab:
             'server': role == 'server', 'node_name': name, 'node_id': str(uuid.uuid5(uuid.NAMESPACE_OID, node_id)),
             'bind_addr': address, 'bootstrap_expect': int(expect), 'retry_join': split(join), 'retry_interval': '3s',
             'data_dir': host.data, 'addresses': {'http': f'unix://{host.directory}/http'}, 'disable_update_check': True,
-            'service': {'name': 'web', 'id': host.instance},
+            'service': {'name': 'web', 'id': host.instance}, 'encrypt_verify_incoming': False,
         }
         with open(host.directory + '/agent.json', 'w') as file:
             json.dump(host.config, file)

@@ -13,6 +13,7 @@ DIR=$3/cloud-$2 MOTO_BIN=$4 NOMAD=${5-} JAVA=${6-}
 mkdir -p "$DIR"
 ip link set lo up && ip addr add 10.0.0.1/24 dev lo && ip addr add 169.254.169.254 dev lo || exit 1
 export AWS_DEFAULT_REGION=eu-west-1
+GOSSIP_KEY=$(head -c 32 /dev/urandom | base64)
 declare -A PIDS
 
 fail() {
@@ -47,11 +48,12 @@ ec2.terminate_instances(InstanceIds=[found['Reservations'][0]['Instances'][0]['I
 # Starts an agent at 10.0.0.$1 with $ENTRY and further flags.
 agent() {
     start "$DIR/n$1.log" "$REGISTRY_BIN/registry" agent -node "n$1" -bind "10.0.0.$1" -client "10.0.0.$1" \
-        -data-dir "$DIR/n$1" -retry-join "$ENTRY" -hcl 'autopilot { server_stabilization_time = "1s" }' "${@:2}"
+        -data-dir "$DIR/n$1" -encrypt "$GOSSIP_KEY" -retry-join "$ENTRY" \
+        -hcl 'autopilot { server_stabilization_time = "1s" }' "${@:2}"
     PIDS[$1]=$!
 }
 
-check() { "$REGISTRY_BIN/registry" validate -from-consul -bind 10.0.0.1 -data-dir "$DIR/none" -retry-join "$1"; }
+check() { "$REGISTRY_BIN/registry" validate -from-consul -bind 10.0.0.1 -data-dir "$DIR/none" -encrypt "$GOSSIP_KEY" -retry-join "$1"; }
 
 # Prints the last octets of the voters that the agent at 10.0.0.$1 knows, such as [1,2,3].
 voters() { echo "[$(curl -s "10.0.0.$1:8500/v1/status/peers" | grep -oP '\d+(?=:8300)' | sort | paste -sd,)]"; }

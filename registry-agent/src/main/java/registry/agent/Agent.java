@@ -228,6 +228,7 @@ public final class Agent implements AgentControl, AutoCloseable {
     private void start() throws IOException {
         cluster.start();
         SecurityReport.log(config, storage.keyring);
+        warning("encryption").accept(SecurityReport.warning(storage.keyring));
         storage.migration.complete(config, storage.localStore, cluster.server);
         http.start();
         certificates.announce(cluster.members);

@@ -17,6 +17,8 @@ import registry.agent.datadir.ConsulMigration;
 import registry.agent.datadir.DataDirResolver;
 import registry.agent.datadir.DatabaseRecovery;
 import registry.agent.gossip.GossipMembership;
+import registry.agent.gossip.seed.GossipFiles;
+import registry.agent.gossip.seed.IsolationCheck;
 import registry.agent.gossip.transport.GossipConfig;
 import registry.agent.local.LocalStore;
 import registry.agent.metrics.GossipMetrics;
@@ -69,13 +71,14 @@ final class NodeStorage {
             throws IOException {
         this.config = config;
         this.gossipMetrics = gossipMetrics;
+        new IsolationCheck(config, Path.of("")).enforce();
         directory = closer.register(DataDirResolver.open(config));
         // This comes first, because an opened directory no longer looks like Consul's.
         migration = ConsulMigration.begin(directory.path());
         DataDirectory locked = closer.register(DataDirectory.open(directory.path()));
         writePidFile(config.process().pidFile(), closer);
         tokens = new AgentTokens(directory.path(), config.acl().tokens());
-        keyring = Keyring.open(config.gossip().security(), directory.persistentFile("serf/local.keyring"));
+        keyring = Keyring.open(config.gossip().security(), directory.persistentFile(GossipFiles.KEYRING));
         String configuredId = migration.nodeId(config.node().id()).orElse("");
         GossipMembership member = null;
         Database database;
@@ -176,7 +179,7 @@ final class NodeStorage {
                         config,
                         nodeId,
                         MemberTags.of(config, nodeId),
-                        directory.persistentFile("serf/members.json"),
+                        directory.persistentFile(GossipFiles.MEMBERS),
                         keyring,
                         config.acl().server().enabled() || tokens.isAclEnabled()),
                 gossipMetrics::add);

@@ -21,16 +21,20 @@ final class SecurityReport {
         boolean aclEnabled = config.acl().server().enabled();
         logPort(
                 admission,
+                keyring,
                 Port.GOSSIP,
                 config.addresses().serfLan(),
                 config.ports().serfLan());
         if (config.node().server()) {
             logPort(
                     admission,
+                    keyring,
                     Port.RPC,
                     config.addresses().bind(),
                     config.ports().server());
-            warnAboutAcls(config, admission, aclEnabled);
+            if (!keyring.isOwnHostOnly()) {
+                warnAboutAcls(config, admission, aclEnabled);
+            }
             if (aclEnabled && !keyring.isStrict()) {
                 log.warn("this server does not enforce gossip encryption, so other agents "
                         + "need an ACL token to register their nodes. Either set "
@@ -46,11 +50,24 @@ final class SecurityReport {
         }
     }
 
-    private static void logPort(Admission admission, Port port, String bindAddress, int number) {
+    /** Returns the warning for the health summary, or an empty string if there is none. */
+    static String warning(Keyring keyring) {
+        return keyring.isOptional()
+                ? "the rollout of gossip encryption is unfinished, so hosts without the key can still join; once all "
+                        + "agents encrypt their traffic, remove encrypt_verify_incoming = false and restart the agent"
+                : "";
+    }
+
+    private static void logPort(Admission admission, Keyring keyring, Port port, String bindAddress, int number) {
         Role unauthenticated = admission.roleWithoutCertificate(port, false);
         boolean isOpen = unauthenticated == (port == Port.RPC ? Role.SERVER : Role.CLIENT);
         String name = port == Port.RPC ? "server RPC" : "gossip";
-        if (isOpen && !InetAddress.ofLiteral(bindAddress).isLoopbackAddress()) {
+        if (keyring.isOwnHostOnly() && unauthenticated != Role.NONE) {
+            log.info(
+                    "{} port admits unauthenticated peers only from this host, because there is no gossip key: port={}",
+                    name,
+                    number);
+        } else if (isOpen && !InetAddress.ofLiteral(bindAddress).isLoopbackAddress()) {
             log.warn(
                     "{} port admits unauthenticated peers, which can {}. To require authentication, create a gossip key with \"registry keygen\", set encrypt, and leave encrypt_verify_incoming enabled: port={} {}",
                     name,

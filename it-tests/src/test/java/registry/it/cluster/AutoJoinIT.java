@@ -200,6 +200,7 @@ final class AutoJoinIT {
                 .with("data_dir", data.toString())
                 .with("log_file", log.toString())
                 .with("log_level", "info")
+                .admitOtherHosts()
                 .with("retry_join", List.of("exec=echo 127.0.0.1:1"))
                 .prepare()) {
             agent.spawn();
@@ -226,7 +227,7 @@ final class AutoJoinIT {
         Path created = directory.resolve("created");
         Files.writeString(
                 directory.resolve("consul.hcl"), """
-                server = true bind_addr = "127.0.0.1" data_dir = "%s/data"
+                server = true bind_addr = "127.0.0.1" data_dir = "%s/data" encrypt_verify_incoming = false
                 retry_join = ["%s", "exec=touch %s"] retry_join_wan = ["%s"]
                 """.formatted(directory, entry("aws"), created, entry("gce")));
         assertThat(validate("-quiet").exit()).isZero();
@@ -245,7 +246,7 @@ final class AutoJoinIT {
     @CsvSource({"retry_join, 1", "retry_join_wan, 0"})
     void migrationCheckToleratesOnlyEmptyWanLookup(String key, int exitIfEmpty) throws IOException {
         Files.writeString(directory.resolve("consul.hcl"), """
-                server = true bind_addr = "127.0.0.1" data_dir = "%s/data" %s = ["%s"]
+                server = true bind_addr = "127.0.0.1" data_dir = "%s/data" encrypt_verify_incoming = false %s = ["%s"]
                 """.formatted(directory, key, entry("aws")));
 
         Launcher.Result empty = validate("-from-consul");

@@ -249,14 +249,14 @@ final class DatacentersIT {
             two.spawn();
             one.awaitReady();
             two.awaitReady();
-            await().until(() -> one.get("/v1/catalog/nodes?dc=dc2").text().contains("registry keyring -install=KEY"));
+            await().until(() -> one.get("/v1/catalog/nodes?dc=dc2").text().contains("registry keyring -install=-"));
             assertThat(two.cli("keyring", "-install=" + KEY).exit()).isZero();
             await().until(() -> one.get("/v1/catalog/nodes?dc=dc2").text().contains("\"dc2-s1\""));
             await().until(() -> two.get("/v1/catalog/datacenters").text().contains("dc1"));
             Launcher.Result removal = two.cli("keyring", "-remove=" + KEY);
             assertThat(removal.exit()).isZero();
             assertThat(removal.err()).contains("other datacenters are unchanged: dc1.");
-            await().until(() -> one.get("/v1/catalog/nodes?dc=dc2").text().contains("registry keyring -install=KEY"));
+            await().until(() -> one.get("/v1/catalog/nodes?dc=dc2").text().contains("registry keyring -install=-"));
         }
     }
 

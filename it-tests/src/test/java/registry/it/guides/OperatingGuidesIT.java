@@ -142,10 +142,10 @@ final class OperatingGuidesIT {
             String output = operator.sh(shell, rotate.block("keygen") + "echo key $NEW_KEY");
             site.gossipKey = find(output, "key (\\S{44})");
             operator.fillIn("$NEW_KEY", site.gossipKey);
-            operator.fillIn("OLD_KEY", oldKey);
             assertThat(rotate.run(shell, "-list")).contains(site.gossipKey + " [5/5]");
             rotate.run(shell, "-use");
-            rotate.run(shell, "-remove");
+            operator.sh(
+                    shell, "echo " + oldKey + " | " + rotate.block("-remove").strip());
             assertThat(rotate.run(shell, "-list")).doesNotContain(oldKey);
         }
         for (Node node : site.nodes()) {

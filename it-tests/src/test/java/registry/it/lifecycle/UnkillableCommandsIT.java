@@ -200,6 +200,7 @@ final class UnkillableCommandsIT {
                         .start();
                 AgentProcess client = agent().with("server", false)
                         .without("bootstrap_expect")
+                        .admitOtherHosts()
                         .with("retry_join", List.of("exec=" + lookup.script))
                         .with("retry_interval", "1s")
                         .prepare()) {

@@ -61,6 +61,7 @@ class RestartServiceTest {
                 case "$*" in
                     'is-active --quiet %s.service') ;;
                     is-active*) exit 3 ;;
+                    *ControlGroup*) sed -n '$s/^[^:]*:[^:]*://p' /proc/self/cgroup ;;
                     show*) echo '%s' ;;
                     *) echo "$@" ;;
                 esac
@@ -130,6 +131,27 @@ class RestartServiceTest {
         assertThat(run("3 servers, 8 services", "echo 'no Java 25' >&2; exit 1").all())
                 .contains("the old version is still running", "the new version failed to run: no Java 25")
                 .doesNotContain("restart");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"'this agent has no gossip key, so it admits', false", "a health watch is invalid, true"})
+    void leavesAgentRunningOnlyIfItWouldLackGossipKey(String error, boolean restarts) throws Exception {
+        Process agent = new ProcessBuilder("sh", "-c", "read -r _", "agent").start();
+        try {
+            String registry =
+                    "[ \"$*\" != 'validate -quiet -pid %d' ] || { echo 'Config validation failed: %s' >&2; exit 1; }"
+                            .formatted(agent.pid(), error);
+            Result result = run("3 servers, 8 services", registry);
+            if (restarts) {
+                assertThat(result.all()).isEqualTo("restart registry.service\n");
+            } else {
+                assertThat(result.out()).isEmpty();
+                assertThat(result.err())
+                        .contains("the old version is still running", "its next start will fail", error);
+            }
+        } finally {
+            agent.destroyForcibly().waitFor();
+        }
     }
 
     @Test

@@ -341,7 +341,7 @@ record ConfigBinder(
         }
         return new Keyring.Config(
                 encrypt,
-                settings.getBoolean("encrypt_verify_incoming"),
+                settings.getBoolean("encrypt_verify_incoming", !devMode || !encrypt.isEmpty()),
                 settings.getBoolean("encrypt_verify_outgoing"),
                 settings.getBoolean("encrypt_verify_incoming", false)
                         || settings.getBoolean("encrypt_verify_outgoing", false),

@@ -93,8 +93,15 @@ public final class ConfigLoader {
             ObjectNode settings,
             @Nullable AgentConfig config) {}
 
-    /** The result of {@link #validate}. The configuration is valid if there are no errors. */
-    public record Validation(List<String> errors, List<String> warnings) {}
+    /**
+     * The result of {@link #validate}. The configuration is valid if there are no errors.
+     *
+     * @param config the configuration, or null if it cannot be loaded or consists only of definitions
+     */
+    public record Validation(
+            List<String> errors,
+            List<String> warnings,
+            @Nullable AgentConfig config) {}
 
     private ConfigLoader(Purpose purpose, ConfigSources sources, HostDefaults hostDefaults) {
         this.purpose = purpose;
@@ -190,18 +197,19 @@ public final class ConfigLoader {
      */
     public static Validation validate(List<String> paths, String format) {
         ConfigLoader loader = ofFiles(paths, format);
+        AgentConfig config = null;
         try {
             loader.readAll();
             boolean hasDefinitions = !loader.services.isEmpty() || !loader.checks.isEmpty();
             if (!hasDefinitions || !loader.merged.isEmpty()) {
-                loader.bind(loader.merged);
+                config = loader.bind(loader.merged).config();
             } else {
                 loader.runnableDefinitions();
             }
         } catch (ConfigException e) {
-            return new Validation(List.of(String.valueOf(e.getMessage())), loader.warnings);
+            return new Validation(List.of(String.valueOf(e.getMessage())), loader.warnings, null);
         }
-        return new Validation(loader.errors, loader.warnings);
+        return new Validation(loader.errors, loader.warnings, config);
     }
 
     /** Validates everything that an agent loads from {@code sources}, including its TLS files. */
@@ -215,9 +223,9 @@ public final class ConfigLoader {
             if (config.rpcTls().isUsed()) {
                 config.rpcTls().files().load(TlsFiles.Trust.CA);
             }
-            return new Validation(loaded.errors(), loaded.warnings());
+            return new Validation(loaded.errors(), loaded.warnings(), config);
         } catch (ConfigException | IOException e) {
-            return new Validation(List.of(String.valueOf(e.getMessage())), List.of());
+            return new Validation(List.of(String.valueOf(e.getMessage())), List.of(), null);
         }
     }
 

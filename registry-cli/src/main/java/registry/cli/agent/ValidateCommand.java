@@ -4,11 +4,13 @@ import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
+import registry.agent.gossip.seed.IsolationCheck;
 import registry.agent.migration.MigrationCheck;
 import registry.agent.migration.MigrationReport;
 import registry.cli.terminal.CommandException;
@@ -50,14 +52,19 @@ public final class ValidateCommand {
         ConfigLoader.Validation result = hasPid
                 ? ConfigLoader.validate(sourcesOf(flags.get("pid"), agentFlags))
                 : ConfigLoader.validate(flags.arguments(), flags.get("config-format"));
-        boolean isValid = result.errors().isEmpty();
+        var errors = new ArrayList<>(result.errors());
+        var warnings = new ArrayList<>(result.warnings());
+        if (result.config() != null) {
+            Path workingDirectory = hasPid ? Path.of("/proc", flags.get("pid"), "cwd") : Path.of("");
+            new IsolationCheck(result.config(), workingDirectory).run(errors::add, warnings::add);
+        }
+        boolean isValid = errors.isEmpty();
         if (flags.isJson()) {
-            terminal.printJson(
-                    new TreeMap<>(Map.of("Valid", isValid, "Errors", result.errors(), "Warnings", result.warnings())));
+            terminal.printJson(new TreeMap<>(Map.of("Valid", isValid, "Errors", errors, "Warnings", warnings)));
         } else if (!isValid) {
-            terminal.printError("Config validation failed: " + String.join("\n", result.errors()));
+            terminal.printError("Config validation failed: " + String.join("\n", errors));
         } else if (!flags.isOn("quiet")) {
-            result.warnings().forEach(terminal::printError);
+            warnings.forEach(terminal::printError);
             terminal.println("Configuration is valid!");
         }
         if (!isValid) {

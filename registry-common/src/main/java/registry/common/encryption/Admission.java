@@ -1,5 +1,7 @@
 package registry.common.encryption;
 
+import java.net.InetAddress;
+
 /**
  * The admission policy of the server RPC port (8300) and the gossip port (8301).
  *
@@ -10,6 +12,8 @@ package registry.common.encryption;
  *       role. Without {@code verify_incoming}, certificates grant nothing, because the same CA usually signs the
  *       certificates of HTTPS clients.
  *   <li>Every other peer must prove that it has a gossip key, if a key is required. This applies inside TLS as well.
+ *   <li>An agent with an empty keyring requires a key from the peers on other hosts, and so rejects them, unless
+ *       {@code encrypt_verify_incoming} is false. See {@link #forPeer}.
  * </ol>
  *
  * @param keyRequired whether {@code encrypt} is set and {@code encrypt_verify_incoming} is true
@@ -67,6 +71,15 @@ public record Admission(
     /** Returns the admission policy for an agent that does not verify certificates. */
     public static Admission of(Keyring keyring) {
         return new Admission(keyring.isRequired(), false, false, false);
+    }
+
+    /** Returns the policy for the peer at an address, given the keyring from which this policy was derived. */
+    public Admission forPeer(InetAddress address, Keyring keyring) {
+        return new Admission(
+                keyRequired || keyring.excludesHost(address),
+                verifyIncoming,
+                certificateOptional,
+                verifyServerHostname);
     }
 
     /** Returns the role of a peer that presents these credentials on a port. */

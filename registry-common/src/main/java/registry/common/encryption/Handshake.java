@@ -6,6 +6,7 @@ import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
@@ -34,6 +35,9 @@ import registry.common.util.ByteArrays;
  * server   1, index of the key (1), nonce (32), MAC (32)    or one byte with the reason for rejection
  * client   MAC (32)
  * </pre>
+ *
+ * <p>A client without a key skips the handshake. If the server {@linkplain Keyring#excludesHost excludes its host}, the
+ * server sends that one byte all the same. No other stream of either port starts with it.
  */
 public final class Handshake {
     public static final byte[] MAGIC = "RGS1".getBytes(StandardCharsets.US_ASCII);
@@ -49,7 +53,8 @@ public final class Handshake {
         UNKNOWN_KEY,
         ENCRYPTION_DISABLED,
         ENCRYPTION_REQUIRED,
-        PLAINTEXT_ACCEPTED
+        PLAINTEXT_ACCEPTED,
+        OWN_HOST_ONLY
     }
 
     /**
@@ -109,7 +114,7 @@ public final class Handshake {
                         case UNKNOWN_KEY ->
                             "No installed keys could decrypt the message: this node and the "
                                     + "peer have no gossip key in common; check encrypt on both "
-                                    + "nodes, or add the missing key with \"registry keyring -install=KEY\"";
+                                    + "nodes, or add the missing key with \"registry keyring -install=-\"";
                         case ENCRYPTION_DISABLED -> "this node has a gossip key (encrypt), but the peer has none";
                         default -> "unexpected handshake reply; check the port number of the address";
                     });
@@ -134,17 +139,38 @@ public final class Handshake {
      * Asks the server whether it accepts unencrypted traffic, and returns normally if it does. A node that does not
      * encrypt calls this method instead of {@code dial}. This method blocks.
      *
-     * @throws HandshakeRejectedException if the server requires encryption
+     * @throws HandshakeRejectedException if the server requires encryption, or excludes this host
      */
     public static void checkPlaintextAccepted(InputStream rawIn, OutputStream rawOut) throws IOException {
         sendHello(rawOut, new long[0], nonce());
         switch (readReply(new DataInputStream(rawIn))) {
             case PLAINTEXT_ACCEPTED -> {}
+            case OWN_HOST_ONLY -> throw OtherHostRejectedException.byPeer();
             case ENCRYPTION_REQUIRED ->
                 throw new HandshakeRejectedException(
                         "the peer requires encryption, but this node does not use a gossip key (encrypt)");
             default -> throw new IOException("unexpected handshake reply; check that the address is a gossip port");
         }
+    }
+
+    /** Reports to a client that its host is excluded, and returns the exception that the server should throw. */
+    public static OtherHostRejectedException rejectOtherHost(OutputStream out) throws IOException {
+        send(out, Reply.OWN_HOST_ONLY);
+        return OtherHostRejectedException.byThisNode();
+    }
+
+    /**
+     * Blocks until the server's first byte has arrived or the stream has ended. Consumes nothing.
+     *
+     * @param in a stream that supports {@code mark}
+     * @throws OtherHostRejectedException if the server has called {@link #rejectOtherHost}
+     */
+    public static void checkHostAccepted(InputStream in) throws IOException {
+        in.mark(1);
+        if (in.read() == Reply.OWN_HOST_ONLY.ordinal()) {
+            throw OtherHostRejectedException.byPeer();
+        }
+        in.reset();
     }
 
     /**
@@ -154,7 +180,8 @@ public final class Handshake {
      *     connection without sending its MAC
      * @throws HandshakeRejectedException if the client does not prove that it has an installed key
      */
-    public static @Nullable Session accept(Context context, Keyring keyring, InputStream rawIn, OutputStream rawOut)
+    public static @Nullable Session accept(
+            Context context, Keyring keyring, InetAddress peer, InputStream rawIn, OutputStream rawOut)
             throws IOException {
         var in = new DataInputStream(rawIn);
         byte[] clientNonce = bytes(in, NONCE_BYTES);
@@ -163,6 +190,9 @@ public final class Handshake {
             ids[n] = in.readLong();
         }
         if (ids.length == 0) {
+            if (keyring.excludesHost(peer)) {
+                throw rejectOtherHost(rawOut);
+            }
             send(
                     rawOut,
                     Admission.of(keyring).admitsToGossip(false) ? Reply.PLAINTEXT_ACCEPTED : Reply.ENCRYPTION_REQUIRED);

@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
+import registry.common.net.IpAddresses;
 import registry.common.net.IpNetwork;
 import registry.common.os.DurableFiles;
 
@@ -40,7 +41,8 @@ public final class Keyring {
      * The gossip encryption settings.
      *
      * @param encrypt the initial key in Base64, or an empty string; the keyring file takes precedence
-     * @param verifyIncoming whether unencrypted incoming traffic is rejected
+     * @param verifyIncoming whether unencrypted incoming traffic is rejected. With an empty keyring, this applies only
+     *     to the traffic of other hosts.
      * @param verifyOutgoing whether outgoing traffic is encrypted
      * @param required whether the configuration asks for encryption, so that a missing key is logged
      * @param keyringFile whether the keyring is stored on disk
@@ -84,7 +86,7 @@ public final class Keyring {
             }
         }
         if (config.required() && keys.isEmpty()) {
-            log.warn("encrypt_verify_incoming and encrypt_verify_outgoing have no effect because there "
+            log.warn("encrypt_verify_incoming and encrypt_verify_outgoing encrypt nothing because there "
                     + "is no key: set encrypt (generate a key with \"registry keygen\")");
         }
         if (!encrypt.isEmpty() && !keys.getFirst().equals(GossipKey.of(encrypt))) {
@@ -96,6 +98,21 @@ public final class Keyring {
         var keyring = new Keyring(keys, keys.isEmpty() ? null : keyringFile, config);
         keyring.provisional = provisional;
         return keyring;
+    }
+
+    /**
+     * Returns whether the keyring that {@link #open} would return {@linkplain #isOwnHostOnly() admits only its own
+     * host}. Writes nothing.
+     *
+     * @throws IOException if the answer depends on the file, and the file is inaccessible or invalid
+     */
+    public static boolean wouldBeOwnHostOnly(Config config, @Nullable Path file) throws IOException {
+        return config.verifyIncoming()
+                && config.encrypt().isEmpty()
+                && (file == null
+                        || !config.keyringFile()
+                        || Files.notExists(file)
+                        || read(file).isEmpty());
     }
 
     private static Path provisionalMarker(Path file) {
@@ -181,6 +198,24 @@ public final class Keyring {
     /** Returns whether incoming peers must prove that they have a key. */
     boolean isRequired() {
         return isEnabled() && config.verifyIncoming();
+    }
+
+    /** Returns whether this node has a key, but also admits peers that have none. */
+    public boolean isOptional() {
+        return isEnabled() && !config.verifyIncoming();
+    }
+
+    /**
+     * Returns whether only peers on this host are admitted without a certificate. This is the default for an empty
+     * keyring.
+     */
+    public boolean isOwnHostOnly() {
+        return !isEnabled() && config.verifyIncoming();
+    }
+
+    /** Returns whether {@link #isOwnHostOnly} excludes the peer at this address. */
+    public boolean excludesHost(InetAddress peer) {
+        return isOwnHostOnly() && !IpAddresses.isOwn(peer);
     }
 
     /** Returns whether the key is currently installed. */

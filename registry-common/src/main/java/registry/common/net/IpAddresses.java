@@ -4,6 +4,8 @@ import java.net.Inet4Address;
 import java.net.Inet6Address;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.NetworkInterface;
+import java.net.SocketException;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.List;
@@ -40,6 +42,21 @@ public final class IpAddresses {
     /** Returns whether the string is a wildcard address ({@code 0.0.0.0} or {@code ::}), which cannot be advertised. */
     public static boolean isAny(String text) {
         return isIp(text) && InetAddress.ofLiteral(text).isAnyLocalAddress();
+    }
+
+    /** Returns whether an address is a loopback address or belongs to one of this host's network interfaces. */
+    public static boolean isOwn(InetAddress address) {
+        if (address.isLoopbackAddress()) {
+            return true;
+        }
+        try {
+            NetworkInterface owner = NetworkInterface.getByInetAddress(address);
+            // On another link, any host may use the same link-local address.
+            boolean isScoped = address instanceof Inet6Address v6 && v6.isLinkLocalAddress() && v6.getScopeId() != 0;
+            return owner != null && (!isScoped || ((Inet6Address) address).getScopeId() == owner.getIndex());
+        } catch (SocketException e) {
+            return false;
+        }
     }
 
     /** Returns the loopback address of the same family for a wildcard address, and any other host unchanged. */

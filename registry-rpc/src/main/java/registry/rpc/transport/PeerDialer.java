@@ -16,6 +16,7 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.common.encryption.Handshake;
 import registry.common.encryption.HandshakeRejectedException;
 import registry.common.encryption.Keyring;
 import registry.common.harness.DropList;
@@ -137,6 +138,7 @@ public final class PeerDialer implements AutoCloseable {
      */
     private PeerHandshake readPeerHandshake(PeerStream stream, Socket socket) throws IOException {
         try {
+            Handshake.checkHostAccepted(stream.in());
             return stream.readHandshake();
         } catch (EOFException | SocketException e) {
             boolean lacksCertificate = stream.tls() != null && tls != null && !tls.hasCertificate();

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PushbackInputStream;
+import java.net.InetAddress;
 import java.net.Socket;
 import java.util.Arrays;
 import java.util.function.LongConsumer;
@@ -56,7 +57,7 @@ record PeerStream(
             throw new EOFException("the peer closed the connection before the handshake");
         }
         in.unread(first);
-        KeyHandshake handshake = (context, from, to) -> acceptKey(context, keys, from, to);
+        KeyHandshake handshake = (context, from, to) -> acceptKey(context, keys, socket.getInetAddress(), from, to);
         if (first != TransportTls.FIRST_BYTE) {
             return withoutTls(socket, buffered(in), handshake);
         }
@@ -67,13 +68,14 @@ record PeerStream(
     }
 
     private static @Nullable Session acceptKey(
-            Handshake.Context context, Keyring keys, InputStream in, OutputStream out) throws IOException {
+            Handshake.Context context, Keyring keys, InetAddress peer, InputStream in, OutputStream out)
+            throws IOException {
         in.mark(Handshake.MAGIC.length);
         if (!Arrays.equals(in.readNBytes(Handshake.MAGIC.length), Handshake.MAGIC)) {
             in.reset();
             return null;
         }
-        Session session = Handshake.accept(context, keys, in, out);
+        Session session = Handshake.accept(context, keys, peer, in, out);
         if (session == null) {
             throw new EOFException("the peer only tested whether the port is reachable and did not start a session");
         }

@@ -20,6 +20,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.encryption.Admission;
 import registry.common.encryption.Admission.Role;
+import registry.common.encryption.Handshake;
 import registry.common.encryption.HandshakeRejectedException;
 import registry.common.encryption.Keyring;
 import registry.common.limit.ClientKey;
@@ -241,8 +242,14 @@ public final class Transport implements AutoCloseable {
         SSLSocket secured = stream.tls();
         var credentials = new Admission.Credentials(
                 stream.key() != null, tls == null || secured == null ? Admission.Tls.NOT_USED : tls.classify(secured));
-        Role role = admission.decide(Admission.Port.RPC, credentials);
+        Role role = admission.forPeer(stream.socket().getInetAddress(), keys).decide(Admission.Port.RPC, credentials);
         if (role == Role.NONE) {
+            if (admission.decide(Admission.Port.RPC, credentials) != Role.NONE) {
+                // Only the address is at fault. Closing with unread data would send a reset, which can discard the
+                // reply.
+                stream.readHandshake();
+                throw Handshake.rejectOtherHost(stream.out());
+            }
             throw new HandshakeRejectedException(
                     admission.verifyIncoming() && secured == null
                             ? "the peer does not use TLS, but this server sets verify_incoming; "

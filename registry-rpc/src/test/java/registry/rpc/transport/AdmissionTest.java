@@ -3,6 +3,7 @@ package registry.rpc.transport;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.net.InetAddress;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
@@ -18,7 +19,7 @@ import registry.common.tls.TlsFile;
 
 /**
  * Tests the roles that peers obtain on the RPC port and the gossip port, for every combination of encryption and TLS
- * settings.
+ * settings, on this host and on another one.
  */
 class AdmissionTest {
     private static final String KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
@@ -46,14 +47,17 @@ class AdmissionTest {
             boolean verifyIncoming,
             boolean verifyOutgoing,
             boolean allowTls,
-            boolean verifyServerHostname) {
+            boolean verifyServerHostname,
+            boolean isOtherHost) {
         boolean keyRequired() {
-            return encrypt && encryptVerifyIncoming;
+            return (encrypt || isOtherHost) && encryptVerifyIncoming;
         }
 
         Admission admission() throws IOException {
-            var keys = new Keyring.Config(
-                    encrypt ? KEY : "", encryptVerifyIncoming, encryptVerifyOutgoing, false, false, List.of());
+            Keyring keyring = Keyring.open(
+                    new Keyring.Config(
+                            encrypt ? KEY : "", encryptVerifyIncoming, encryptVerifyOutgoing, false, false, List.of()),
+                    null);
             Path file = certificate ? Path.of("unused.pem") : null;
             return new TransportTls.Config(
                             TlsFile.of("ca_file", file),
@@ -65,12 +69,13 @@ class AdmissionTest {
                             verifyServerHostname ? "server.dc1.consul" : "",
                             false,
                             List.of())
-                    .admission(Keyring.open(keys, null));
+                    .admission(keyring)
+                    .forPeer(InetAddress.ofLiteral(isOtherHost ? "203.0.113.1" : "127.0.0.2"), keyring);
         }
     }
 
     private static List<Settings> allSettings() {
-        return IntStream.range(0, 1 << 8)
+        return IntStream.range(0, 1 << 9)
                 .mapToObj(bits -> new Settings(
                         bit(bits, 0),
                         bit(bits, 1),
@@ -79,7 +84,8 @@ class AdmissionTest {
                         bit(bits, 4),
                         bit(bits, 5),
                         bit(bits, 6),
-                        bit(bits, 7)))
+                        bit(bits, 7),
+                        bit(bits, 8)))
                 .toList();
     }
 

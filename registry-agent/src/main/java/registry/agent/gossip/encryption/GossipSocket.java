@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.apache.commons.io.input.ProxyInputStream;
 import org.jspecify.annotations.Nullable;
 import registry.common.encryption.Admission;
 import registry.common.encryption.GossipKey;
@@ -22,6 +23,7 @@ import registry.common.encryption.Handshake;
 import registry.common.encryption.Handshake.Session;
 import registry.common.encryption.HandshakeRejectedException;
 import registry.common.encryption.Keyring;
+import registry.common.encryption.OtherHostRejectedException;
 
 /**
  * An encrypted or plaintext TCP connection between members. Writes are queued and never block, so a frozen peer cannot
@@ -69,9 +71,13 @@ final class GossipSocket extends Socket {
         GossipSockets.schedule(sockets.handshakeTimeout, this::closeIfHandshakePending);
         Keyring keyring = sockets.keyring();
         try {
+            // Members use a connection in both directions, so dialing a peer also admits it.
+            if (keyring.excludesHost(getInetAddress())) {
+                throw OtherHostRejectedException.byThisNode();
+            }
             startSession(
                     keyring.sendsPlaintext()
-                            ? new Session(buffered(), super.getOutputStream(), null)
+                            ? new Session(new PlaintextReplies(buffered()), super.getOutputStream(), null)
                             : Handshake.dial(
                                     Handshake.Context.GOSSIP,
                                     List.of(keyring.primary()),
@@ -138,6 +144,9 @@ final class GossipSocket extends Socket {
                 throw new IOException(
                         "the peer did not start a gossip session: the connection was a port probe or used another protocol");
             }
+            if (sockets.keyring().excludesHost(getInetAddress())) {
+                throw Handshake.rejectOtherHost(super.getOutputStream());
+            }
             if (!Admission.of(sockets.keyring()).admitsToGossip(admitted.key() != null)) {
                 throw new HandshakeRejectedException(
                         "the peer does not encrypt gossip, but this node requires encryption");
@@ -151,8 +160,21 @@ final class GossipSocket extends Socket {
             return !isClosed();
         } catch (IOException e) {
             sockets.logRejection("rejected gossip connection", getInetAddress(), e);
+            if (e instanceof OtherHostRejectedException) {
+                awaitPeerClose();
+            }
             closeQuietly();
             return false;
+        }
+    }
+
+    /** Waits for a rejected peer to close the connection. A reset could keep the peer from reading the reason. */
+    private void awaitPeerClose() {
+        try {
+            shutdownOutput();
+            var _ = super.getInputStream().skip(MAX_QUEUED_BYTES);
+        } catch (IOException e) {
+            // The peer has closed the connection, or the handshake has timed out.
         }
     }
 
@@ -165,7 +187,8 @@ final class GossipSocket extends Socket {
         InputStream in = buffered();
         in.mark(Handshake.MAGIC.length);
         if (Arrays.equals(in.readNBytes(Handshake.MAGIC.length), Handshake.MAGIC)) {
-            return Handshake.accept(Handshake.Context.GOSSIP, sockets.keyring(), in, super.getOutputStream());
+            return Handshake.accept(
+                    Handshake.Context.GOSSIP, sockets.keyring(), getInetAddress(), in, super.getOutputStream());
         }
         in.reset();
         return new Session(in, super.getOutputStream(), null);
@@ -223,6 +246,29 @@ final class GossipSocket extends Socket {
             close();
         } catch (IOException e) {
             // The connection is being discarded, so a failure to close it does not matter.
+        }
+    }
+
+    /** The input of an outgoing connection without a handshake. It logs and throws if the peer rejects this host. */
+    private final class PlaintextReplies extends ProxyInputStream {
+        private boolean isAccepted;
+
+        PlaintextReplies(InputStream buffered) {
+            super(buffered);
+        }
+
+        @Override
+        protected void beforeRead(int length) throws IOException {
+            if (isAccepted) {
+                return;
+            }
+            try {
+                Handshake.checkHostAccepted(in);
+                isAccepted = true;
+            } catch (OtherHostRejectedException e) {
+                sockets.logRejection("outgoing gossip handshake failed", getInetAddress(), e);
+                throw e;
+            }
         }
     }
 

@@ -19,6 +19,7 @@ import registry.common.encryption.GossipKey;
 import registry.common.encryption.Handshake;
 import registry.common.encryption.HandshakeRejectedException;
 import registry.common.encryption.Keyring;
+import registry.common.encryption.OtherHostRejectedException;
 import registry.common.harness.DropList;
 import registry.common.limit.ClientKey;
 import registry.common.limit.ConnectionLimiter;
@@ -88,7 +89,7 @@ public final class GossipSockets extends DefaultSocketFactory {
      * the agent responds or the attempt fails.
      *
      * @param timeoutMillis the timeout for connecting and for each read
-     * @throws HandshakeRejectedException if the agent rejects this node
+     * @throws HandshakeRejectedException if either side rejects the other
      * @throws IOException if no agent responds
      */
     public void probe(InetSocketAddress address, int timeoutMillis) throws IOException {
@@ -103,6 +104,10 @@ public final class GossipSockets extends DefaultSocketFactory {
                         List.of(keyring.primary()),
                         socket.getInputStream(),
                         socket.getOutputStream());
+            }
+            // This comes last, so that a peer that would reject this node can log the attempt.
+            if (keyring.excludesHost(address.getAddress())) {
+                throw OtherHostRejectedException.byThisNode();
             }
         }
     }

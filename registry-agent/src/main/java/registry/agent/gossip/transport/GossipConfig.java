@@ -2,13 +2,12 @@ package registry.agent.gossip.transport;
 
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.NetworkInterface;
-import java.net.SocketException;
 import java.nio.file.Path;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
 import registry.common.encryption.Keyring;
+import registry.common.net.IpAddresses;
 
 /**
  * The gossip configuration of this node.
@@ -70,14 +69,6 @@ public record GossipConfig(
         return other.getPort() == endpoint.port()
                 && (endpoint.advertise().equals(other.getAddress())
                         || endpoint.bind().equals(other.getAddress())
-                        || (endpoint.bind().isAnyLocalAddress() && isLocal(other.getAddress())));
-    }
-
-    private static boolean isLocal(InetAddress address) {
-        try {
-            return address.isLoopbackAddress() || NetworkInterface.getByInetAddress(address) != null;
-        } catch (SocketException e) {
-            return false;
-        }
+                        || (endpoint.bind().isAnyLocalAddress() && IpAddresses.isOwn(other.getAddress())));
     }
 }

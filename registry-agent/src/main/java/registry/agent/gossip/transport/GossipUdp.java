@@ -11,6 +11,7 @@ import org.slf4j.LoggerFactory;
 import registry.agent.gossip.protocol.Datagram;
 import registry.agent.gossip.protocol.ProtocolEvent;
 import registry.common.encryption.DatagramCipher;
+import registry.common.encryption.Keyring;
 import registry.common.harness.DropList;
 import registry.common.os.ListenException;
 
@@ -22,6 +23,7 @@ public final class GossipUdp implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(GossipUdp.class);
     private static final long CLOSE_TIMEOUT_MILLIS = 5_000;
 
+    private final Keyring keyring;
     private final DatagramCipher cipher;
     private final Consumer<ProtocolEvent> protocol;
     private final DatagramSocket socket;
@@ -34,7 +36,8 @@ public final class GossipUdp implements AutoCloseable {
      * @throws ListenException if the port cannot be bound
      */
     GossipUdp(GossipConfig config, Consumer<ProtocolEvent> protocol) throws ListenException {
-        this.cipher = new DatagramCipher(config.keyring());
+        this.keyring = config.keyring();
+        this.cipher = new DatagramCipher(keyring);
         this.protocol = protocol;
         InetAddress bind = config.endpoint().bind();
         try {
@@ -71,7 +74,7 @@ public final class GossipUdp implements AutoCloseable {
                 socket.receive(packet);
                 byte[] plain = cipher.open(buffer, packet.getLength());
                 Datagram datagram = plain == null ? null : Datagram.decode(plain, plain.length);
-                if (datagram != null) {
+                if (datagram != null && !keyring.excludesHost(packet.getAddress())) {
                     var from = (InetSocketAddress) packet.getSocketAddress();
                     protocol.accept(new ProtocolEvent.Packet(datagram, from));
                 }

@@ -1,0 +1,63 @@
+package registry.agent.gossip.seed;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import registry.agent.config.AgentConfig;
+import registry.api.json.Json;
+
+/** The gossip files in a data directory, by their relative paths. */
+public final class GossipFiles {
+    public static final String KEYRING = "serf/local.keyring";
+    public static final String MEMBERS = "serf/members.json";
+
+    /** Consul's log of member changes, as {@code serf/snapshot.go} in hashicorp/serf writes it. */
+    private static final String CONSUL_MEMBERS = "serf/local.snapshot";
+
+    private GossipFiles() {}
+
+    /**
+     * Returns the addresses of the last known members. They come from Consul's file if registry has not yet run in the
+     * directory.
+     */
+    static Collection<String> memberAddresses(Path dataDir, AgentConfig config) throws IOException {
+        Path own = dataDir.resolve(MEMBERS);
+        if (!Files.notExists(own)) {
+            try {
+                return Json.read(Files.readAllBytes(own), RetryJoin.MemberFile.class)
+                        .members()
+                        .keySet();
+            } catch (UncheckedIOException e) {
+                throw new IOException(own + " is not a valid list of members", e);
+            }
+        }
+        Path consul = dataDir.resolve(CONSUL_MEMBERS);
+        return Files.notExists(consul) ? List.of() : consulMemberAddresses(consul, config);
+    }
+
+    private static Collection<String> consulMemberAddresses(Path file, AgentConfig config) throws IOException {
+        String text = new String(Files.readAllBytes(file), UTF_8);
+        Map<String, String> addressesByName = new TreeMap<>();
+        // A running Consul may not have finished its last line.
+        for (String line : text.substring(0, text.lastIndexOf('\n') + 1).lines().toList()) {
+            int nameStart = line.indexOf(' ') + 1;
+            int nameEnd = line.lastIndexOf(' ');
+            if (line.startsWith("alive: ") && nameEnd >= nameStart) {
+                addressesByName.put(line.substring(nameStart, nameEnd), line.substring(nameEnd + 1));
+            } else if (line.startsWith("not-alive: ")) {
+                addressesByName.remove(line.substring(nameStart));
+            } else if (line.equals("leave") && !config.gossip().rejoinAfterLeave()) {
+                addressesByName.clear();
+            }
+        }
+        addressesByName.remove(config.node().name());
+        return addressesByName.values();
+    }
+}

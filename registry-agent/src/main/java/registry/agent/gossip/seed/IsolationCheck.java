@@ -1,0 +1,121 @@
+package registry.agent.gossip.seed;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.agent.autojoin.AutoJoinEntry;
+import registry.agent.config.AgentConfig;
+import registry.agent.config.ConfigException;
+import registry.common.encryption.Keyring;
+import registry.common.encryption.OtherHostRejectedException;
+import registry.common.net.HostPort;
+import registry.common.net.IpAddresses;
+import registry.common.os.DurableFiles;
+
+/**
+ * Detects an agent that would run cut off from its cluster, because it needs other hosts but
+ * {@linkplain Keyring#isOwnHostOnly admits only its own}. An agent needs other hosts if a join entry or a last known
+ * member may be on one. The check performs no lookup and writes nothing, so {@code validate} and the agent reach the
+ * same result.
+ */
+public final class IsolationCheck {
+    private final AgentConfig config;
+
+    /** The data directory, or null with {@code -dev}. */
+    private final @Nullable Path dataDir;
+
+    /**
+     * Prepares the check.
+     *
+     * @param workingDirectory the directory against which the agent resolves a relative {@code data_dir}
+     */
+    public IsolationCheck(AgentConfig config, Path workingDirectory) {
+        this.config = config;
+        Path configured = config.node().dataDir();
+        dataDir = configured == null || config.node().devMode() ? null : workingDirectory.resolve(configured);
+    }
+
+    /**
+     * Throws a {@link ConfigException} if the agent must not start. Ignores unreadable files, which the agent reports
+     * when it opens them.
+     */
+    public void enforce() {
+        run(
+                error -> {
+                    throw new ConfigException("Error starting agent: " + error);
+                },
+                _ -> {});
+    }
+
+    /**
+     * Runs the check.
+     *
+     * @param errors receives the reason and the remedies if the agent must not start
+     * @param unchecked receives a message if the result depends on a file that cannot be read
+     */
+    public void run(Consumer<String> errors, Consumer<String> unchecked) {
+        try {
+            Path keyring = dataDir == null ? null : dataDir.resolve(GossipFiles.KEYRING);
+            if (Keyring.wouldBeOwnHostOnly(config.gossip().security(), keyring)) {
+                // The packages' restart-service script recognizes this error by its first words.
+                needForOtherHosts()
+                        .ifPresent(need -> errors.accept(
+                                "this agent has no gossip key, so it admits only agents on its own host, but %s. %s"
+                                        .formatted(need, OtherHostRejectedException.REMEDIES)));
+            }
+        } catch (IOException e) {
+            unchecked.accept("encrypt is not set, and this command cannot tell whether the agent needs a gossip key: "
+                    + DurableFiles.explain(e));
+        }
+    }
+
+    private Optional<String> needForOtherHosts() throws IOException {
+        AgentConfig.Gossip gossip = config.gossip();
+        Optional<String> entry = remoteEntry("start_join", gossip.startJoin(), List.of())
+                .or(() -> remoteEntry("retry_join", gossip.retryJoin(), gossip.autoJoin()));
+        // With verify_incoming, certificates admit the servers of other datacenters.
+        if (entry.isEmpty() && !config.rpcTls().verifyIncoming()) {
+            entry = remoteEntry(
+                    "retry_join_wan", config.wan().servers(), config.wan().autoJoin());
+        }
+        if (entry.isPresent() || dataDir == null) {
+            return entry;
+        }
+        return remote(GossipFiles.memberAddresses(dataDir, config))
+                .findFirst()
+                .map(address -> "its data directory lists a member at " + address);
+    }
+
+    private Optional<String> remoteEntry(String key, List<String> addresses, List<AutoJoinEntry> autoJoin) {
+        return Stream.concat(remote(addresses), autoJoin.stream().map(AutoJoinEntry::name))
+                .findFirst()
+                .map(entry -> "\"%s\" in %s is neither localhost nor an IP address of this host".formatted(entry, key));
+    }
+
+    private Stream<String> remote(Collection<String> addresses) {
+        return addresses.stream().filter(address -> !isOnOwnHost(address));
+    }
+
+    private boolean isOnOwnHost(String address) {
+        HostPort target;
+        try {
+            target = HostPort.parse(address, config.ports().serfLan());
+        } catch (IOException invalidPort) {
+            return false;
+        }
+        if (!IpAddresses.isIp(target.host())) {
+            return target.host().equalsIgnoreCase("localhost");
+        }
+        InetAddress ip = InetAddress.ofLiteral(target.host());
+        // Behind NAT, no interface has the advertised address, and its other ports may lead to other hosts.
+        boolean isSelf = ip.equals(InetAddress.ofLiteral(config.addresses().advertise()))
+                && target.port() == config.ports().serfLan();
+        return isSelf || ip.isAnyLocalAddress() || IpAddresses.isOwn(ip);
+    }
+}
