@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.security.DigestOutputStream;
 import java.security.MessageDigest;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -27,7 +28,6 @@ import org.msgpack.core.MessagePacker;
 import registry.api.json.Json;
 import registry.common.os.PrivateFiles;
 import registry.common.util.Sha256;
-import registry.server.catalog.CatalogTable;
 import registry.server.fsm.Fsm;
 import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.SnapshotArchive;
@@ -43,17 +43,18 @@ public final class ConsulExport {
      * Reads a registry snapshot from {@code archive}, and writes it to {@code target} in the format of {@code consul
      * snapshot save}.
      *
-     * @return a warning for each entry of service metadata that was omitted, because Consul would reject the entire
-     *     snapshot
+     * @return the warnings of {@link ExportAdapter}
      */
     public static List<String> write(InputStream archive, Path target) throws IOException {
         SnapshotArchive.Saved saved = SnapshotArchive.read(archive, Fsm.TABLES);
+        List<String> warnings = new ArrayList<>();
+        State state = ExportAdapter.adapt(saved.state(), warnings::add);
         Path rows = Path.of(target + ".rows");
         try {
             MessageDigest digest = Sha256.newDigest();
             try (OutputStream out =
                     new DigestOutputStream(new BufferedOutputStream(PrivateFiles.create(rows), 1 << 16), digest)) {
-                writeState(saved.state(), out);
+                writeState(state, out);
             }
             byte[] meta = Json.write(meta(saved.info(), Files.size(rows)));
             String sums = "%s  %s\n%s  %s\n"
@@ -74,12 +75,7 @@ public final class ConsulExport {
         } finally {
             Files.deleteIfExists(rows);
         }
-        return saved.state().table(CatalogTable.INSTANCES).rows().values().stream()
-                .flatMap(instance -> SnapshotExporter.unsupportedMetaKeys(instance.service()).stream()
-                        .map(key -> ("omitted the metadata \"%s\" of service %s on node %s: Consul accepts "
-                                        + "neither values over 512 bytes nor keys with dots")
-                                .formatted(key, instance.service().id(), instance.node())))
-                .toList();
+        return warnings;
     }
 
     private static void add(TarArchiveOutputStream tar, String name, byte[] content) throws IOException {
@@ -128,7 +124,7 @@ public final class ConsulExport {
             String title = MessageType.title(type.ordinal());
             lines.accept(ConsulState.line(title, Json.mapper().valueToTree(value)));
         };
-        new SnapshotExporter(saved.state(), false, sink).write();
+        new SnapshotExporter(saved.state(), sink).write();
     }
 
     static void writeState(State state, OutputStream stream) throws IOException {
@@ -140,7 +136,7 @@ public final class ConsulExport {
             out.packInt(type.ordinal());
             pack(out, value);
         };
-        new SnapshotExporter(state, true, sink).write();
+        new SnapshotExporter(state, sink).write();
         out.flush();
     }
 

@@ -13,7 +13,6 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -39,7 +38,6 @@ import registry.server.authmethod.AuthMethodTables;
 import registry.server.authmethod.BindingRule;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.Instance;
-import registry.server.catalog.MetadataValidator;
 import registry.server.kv.KvTable;
 import registry.server.kv.Tombstone;
 import registry.server.preparedquery.QueryTable;
@@ -51,10 +49,8 @@ import registry.server.state.State;
  * Converts the registry's state to the rows of a Consul 1.9.8 snapshot. Each row is a tree of maps, lists, strings,
  * byte arrays, numbers and booleans. As in Consul's own snapshots, most unset fields are written with their zero values
  * instead of being omitted.
- *
- * @param isForConsul whether to omit the service metadata that Consul rejects
  */
-record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageType, Object> sink) {
+record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
     private static final String CONSUL = "consul";
 
     private static final JsonNode PROXY = Json.tree("""
@@ -131,7 +127,7 @@ record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageTy
         return row;
     }
 
-    /** Converts a token or role. Templated policies are omitted, because Consul 1.9.8 does not support them. */
+    /** Converts a token or role. Consul 1.9.8 has no field for templated policies. */
     private SortedMap<String, @Nullable Object> tokenOrRole(Record object, AclGrants grants, String hash) {
         SortedMap<String, @Nullable Object> row = fields(object);
         row.remove("Grants");
@@ -197,11 +193,6 @@ record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageTy
      */
     private Object service(NodeService service, boolean byAgent) {
         SortedMap<String, @Nullable Object> row = fields(service);
-        if (isForConsul && service.meta() != null) {
-            var meta = new TreeMap<>(service.meta());
-            unsupportedMetaKeys(service).forEach(meta::remove);
-            row.put("Meta", meta);
-        }
         boolean isNative = service.connect().path("Native").booleanValue();
         row.put("Connect", row("Native", isNative, "SidecarService", null));
         row.put("LocallyRegisteredAsSidecar", false);
@@ -225,14 +216,6 @@ record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageTy
         return Json.mapper().convertValue(proxy, Object.class);
     }
 
-    static List<String> unsupportedMetaKeys(NodeService service) {
-        Map<String, String> meta = Objects.requireNonNullElse(service.meta(), Map.of());
-        return meta.entrySet().stream()
-                .filter(pair -> !MetadataValidator.isAcceptedByConsul(pair.getKey(), pair.getValue()))
-                .map(Map.Entry::getKey)
-                .toList();
-    }
-
     private static Object check(HealthCheck check) {
         SortedMap<String, @Nullable Object> row = fields(check);
         row.keySet().removeAll(List.of("Interval", "Since", "Timeout"));
@@ -242,6 +225,8 @@ record SnapshotExporter(State state, boolean isForConsul, IOBiConsumer<MessageTy
                 .entrySet()
                 .removeIf(field -> AFTER_1_9.contains(field.getKey())
                         && (Boolean.FALSE.equals(field.getValue()) || "".equals(field.getValue())));
+        // The field is unsigned in Consul.
+        definition.put("OutputMaxSize", Math.max(0, check.definition().outputMaxSize()));
         row.put("Definition", definition);
         return row;
     }

@@ -89,6 +89,12 @@ final class ConsulServer implements AutoCloseable {
         return Files.write(file, send("GET", "/v1/snapshot", ROOT, new byte[0]).body());
     }
 
+    /** Restores a snapshot, and fails if Consul rejects it or exits. */
+    void restoreSnapshot(Path file) throws IOException, InterruptedException {
+        HttpResponse<byte[]> response = send("PUT", "/v1/snapshot", ROOT, Files.readAllBytes(file));
+        assertThat(response.statusCode()).as(new String(response.body(), UTF_8)).isEqualTo(200);
+    }
+
     private HttpResponse<byte[]> send(String method, String path, String token, byte[] body)
             throws IOException, InterruptedException {
         return http.send(

@@ -193,7 +193,7 @@ public final class PolicyTemplates {
     }
 
     /** Returns no rules if this version does not know the template. */
-    static String rules(TemplatedPolicy policy) {
+    public static String rules(TemplatedPolicy policy) {
         return Template.of(policy)
                 .map(template -> rules(template, name(policy)))
                 .orElse("");
