@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.AclPolicy;
 import registry.api.AclRole;
@@ -151,7 +152,10 @@ final class AclImporter {
             policies.addObject().put("ID", AclTables.MANAGEMENT);
         }
         String rules = row.path("Rules").asText("");
-        if (!rules.isEmpty()) {
+        // Consul ignores the rules of a management token, and of a token that has any other grant.
+        if (!rules.isEmpty()
+                && Stream.of("Policies", "Roles", "ServiceIdentities", "NodeIdentities")
+                        .allMatch(field -> row.path(field).isEmpty())) {
             AclPolicy legacyPolicy = legacyPolicy(row.path("AccessorID").asText(), rules);
             policies.addObject().put("ID", legacyPolicy.id());
             ops.add(tx -> AclTables.put(tx, AclTables.POLICIES, legacyPolicy));
@@ -191,14 +195,6 @@ final class AclImporter {
             }
             return true;
         };
-    }
-
-    /** Returns a message for each policy whose rules cannot be read. */
-    static List<String> unreadablePolicies(State state) {
-        return state.table(AclTables.POLICIES).rows().values().stream()
-                .flatMap(policy -> PolicyParser.findError(policy).stream())
-                .sorted()
-                .toList();
     }
 
     /** Converts the rules of a legacy token, from before Consul 1.4, to a policy. */

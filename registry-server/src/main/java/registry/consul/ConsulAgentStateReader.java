@@ -28,7 +28,7 @@ import registry.common.os.DurableFiles;
  * @param services the services, as bodies of {@code PUT /v1/agent/service/register}
  * @param checks the checks, as bodies of {@code PUT /v1/agent/check/register}. They include the checks of maintenance
  *     mode, which that route rejects.
- * @param unreadable each file that could not be imported, with the reason
+ * @param unreadable each file or setting that could not be imported, with the reason
  */
 public record ConsulAgentStateReader(List<ObjectNode> services, List<ObjectNode> checks, List<String> unreadable) {
     private static final String NODE_ID = "node-id";
@@ -48,7 +48,8 @@ public record ConsulAgentStateReader(List<ObjectNode> services, List<ObjectNode>
 
     public static ConsulAgentStateReader read(Path dataDir, Instant now) throws IOException {
         List<String> unreadable = new ArrayList<>();
-        List<ObjectNode> services = files(dataDir.resolve(SERVICES), now, unreadable, (file, _) -> service(file));
+        List<ObjectNode> services =
+                files(dataDir.resolve(SERVICES), now, unreadable, (file, _) -> service(file, unreadable));
         Map<String, String> statuses = new HashMap<>();
         files(dataDir.resolve(CHECKS).resolve("state"), now, unreadable, (file, _) -> {
             boolean isExpired = file.path("Expires").longValue() <= now.getEpochSecond();
@@ -96,7 +97,7 @@ public record ConsulAgentStateReader(List<ObjectNode> services, List<ObjectNode>
         return text(file, "Source").equals("local") && !HealthCheck.isMaintenance(text(file.path("Check"), "CheckID"));
     }
 
-    private static ObjectNode service(JsonNode file) {
+    private static ObjectNode service(JsonNode file, List<String> skipped) {
         JsonNode service = file.path("Service");
         String name = text(service, "Service");
         if (name.isEmpty()) {
@@ -106,6 +107,9 @@ public record ConsulAgentStateReader(List<ObjectNode> services, List<ObjectNode>
             throw new IllegalArgumentException("service mesh proxies and gateways are not supported");
         }
         ObjectNode body = service.deepCopy();
+        if (ConsulStructMapper.keepDefaultPort(body)) {
+            skipped.add("the additional ports of service " + text(service, "ID") + ": a service has only one port");
+        }
         body.retain(
                 "ID",
                 "Tags",

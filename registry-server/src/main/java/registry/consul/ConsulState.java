@@ -172,7 +172,7 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
                         FeatureLevels.usedByRows(state),
                         state.tables(),
                         indexes),
-                new ImportReport(countImported(state, agents.size()), skipped, AclImporter.unreadablePolicies(state)));
+                new ImportReport(countImported(state, agents.size()), skipped, ImportWarnings.of(state)));
     }
 
     /**

@@ -3,8 +3,10 @@ package registry.consul;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.exc.MismatchedInputException;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import registry.api.CatalogRegistration;
 import registry.api.KvPair;
@@ -38,11 +40,34 @@ final class ConsulStructMapper {
         return record;
     }
 
-    static CatalogRegistration registration(JsonNode row) throws JsonProcessingException {
+    static CatalogRegistration registration(JsonNode row, Map<String, Integer> skipped) throws JsonProcessingException {
+        keepDefaultPort(row.path("Service"), skipped);
         if (row.path("Check").isObject()) {
             ((ObjectNode) row).withArrayProperty("Checks").add(row.path("Check"));
         }
         return record(row, CatalogRegistration.class);
+    }
+
+    /**
+     * Replaces the named {@code Ports} of a service, which Consul 1.22 introduced, with its default port.
+     *
+     * @return whether the service had other ports
+     */
+    static boolean keepDefaultPort(JsonNode service) {
+        if (!(service instanceof ObjectNode row && row.remove("Ports") instanceof ArrayNode ports)) {
+            return false;
+        }
+        ports.valueStream()
+                .filter(port -> port.path("Default").booleanValue())
+                .forEach(port -> row.set("Port", port.path("Port")));
+        return ports.size() > 1;
+    }
+
+    /** Calls {@link #keepDefaultPort(JsonNode)}, and counts a service that had other ports in {@code skipped}. */
+    static void keepDefaultPort(JsonNode service, Map<String, Integer> skipped) {
+        if (keepDefaultPort(service)) {
+            ImportReport.count(skipped, "additional ports of services");
+        }
     }
 
     /** Converts a key. Consul stores the ID of its session in the case that the client used. */
@@ -58,7 +83,8 @@ final class ConsulStructMapper {
     }
 
     /** Converts a prepared query. Consul stores its ID and session in the case that the last update used. */
-    static PreparedQuery query(JsonNode row) throws JsonProcessingException {
+    static PreparedQuery query(JsonNode row, Map<String, Integer> skipped) throws JsonProcessingException {
+        ForeignData.removeFailoverTargets(row, skipped);
         PreparedQuery query = record(row, PreparedQuery.class);
         return query.withId(Keys.fold(query.id())).withSession(Keys.fold(query.session()));
     }

@@ -17,6 +17,9 @@ final class ForeignData {
     private static final List<String> BATCHES =
             List.of("AuthMethods", "BindingRules", "Ops", "Policies", "Roles", "Tokens");
 
+    /** The fields that name a peer, or a group of peers and partitions. */
+    private static final List<String> PEER_FIELDS = List.of("Peer", "PeerName", "SamenessGroup");
+
     private ForeignData() {}
 
     /** Counts a row or command in {@code skipped} and returns true if it is foreign. */
@@ -37,11 +40,26 @@ final class ForeignData {
         }
     }
 
+    /** Removes the foreign failover targets from a prepared query, and counts them in {@code skipped}. */
+    static void removeFailoverTargets(JsonNode query, Map<String, Integer> skipped) {
+        if (query.at("/Service/Failover/Targets") instanceof ArrayNode targets) {
+            int count = targets.size();
+            targets.removeIf(ForeignData::isForeign);
+            if (targets.size() < count) {
+                skipped.merge(
+                        "failover targets in cluster peers or non-default namespaces or partitions",
+                        count - targets.size(),
+                        Integer::sum);
+            }
+        }
+    }
+
     private static boolean isForeign(JsonNode value) {
         return value.isObject()
                 && (!isDefault(value, "Namespace")
                         || !isDefault(value, "Partition")
-                        || !value.path("PeerName").asText("").isEmpty()
+                        || PEER_FIELDS.stream()
+                                .anyMatch(field -> !value.path(field).asText("").isEmpty())
                         || OBJECTS.stream().map(value::path).anyMatch(ForeignData::isForeign));
     }
 

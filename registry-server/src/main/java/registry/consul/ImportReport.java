@@ -9,20 +9,12 @@ import java.util.stream.Collectors;
  *
  * @param imported the number of imported objects, by kind
  * @param skipped the number of skipped objects, by kind
- * @param unreadablePolicies a message for each imported ACL policy whose rules cannot be read
+ * @param warnings a message for each imported object that works differently than in Consul
  */
-public record ImportReport(
-        Map<String, Integer> imported, Map<String, Integer> skipped, List<String> unreadablePolicies) {
+public record ImportReport(Map<String, Integer> imported, Map<String, Integer> skipped, List<String> warnings) {
     /** Returns the {@link #summary}, followed by a line for each warning. */
     public String text() {
-        return warnings().stream().map("\nWarning: "::concat).collect(Collectors.joining("", summary(), ""));
-    }
-
-    /** Returns the problems that an operator must fix after the import. */
-    public List<String> warnings() {
-        return unreadablePolicies.stream()
-                .map("tokens are denied until their policy is updated: "::concat)
-                .toList();
+        return warnings.stream().map("\nWarning: "::concat).collect(Collectors.joining("", summary(), ""));
     }
 
     /**

@@ -29,6 +29,7 @@ import registry.server.fsm.Fsm;
 import registry.server.kv.KvOp;
 import registry.server.kv.KvTable;
 import registry.server.preparedquery.QueryOp;
+import registry.server.preparedquery.QueryTable;
 import registry.server.session.SessionOp;
 import registry.server.session.SessionTable;
 import registry.server.state.Keys;
@@ -67,6 +68,12 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
             JsonNode request =
                     MsgpackDecoder.read(MessagePack.newDefaultUnpacker(command, 1, command.length - 1), false);
             if (ForeignData.countIfForeign(request, skipped)) {
+                if (MessageType.of(type) == MessageType.PREPARED_QUERY) {
+                    // An update may have pointed an imported query at a peer.
+                    apply(
+                            index,
+                            new QueryOp.Delete(Keys.fold(request.at("/Query/ID").asText())));
+                }
                 return;
             }
             ForeignData.removeFromBatch(request, skipped);
@@ -118,7 +125,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
 
     private @Nullable Op<?> op(long index, int type, JsonNode request) throws IOException {
         return switch (MessageType.of(type)) {
-            case REGISTER -> register(ConsulStructMapper.registration(request));
+            case REGISTER -> register(ConsulStructMapper.registration(request, skipped));
             case DEREGISTER ->
                 new CatalogOp.Deregister(ConsulStructMapper.record(request, CatalogDeregistration.class));
             case KVS -> kvOp(write(request));
@@ -206,16 +213,18 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
                 : new SessionOp.Create(session, ConsulStructMapper.graceMillis(session));
     }
 
-    private static Op<?> query(JsonNode request) throws IOException {
-        PreparedQuery query = ConsulStructMapper.query(request.path("Query"));
-        return switch (request.path("Op").asText()) {
-            case "delete" -> new QueryOp.Delete(query.id());
-            case "update" -> new QueryOp.Update(query);
-            default -> new QueryOp.Create(query);
-        };
+    private Op<?> query(JsonNode request) throws IOException {
+        PreparedQuery query = ConsulStructMapper.query(request.path("Query"), skipped);
+        if (request.path("Op").asText().equals("delete")) {
+            return new QueryOp.Delete(query.id());
+        }
+        // The earlier version of an updated query may have been skipped.
+        return state.get(QueryTable.QUERIES, query.id()) == null
+                ? new QueryOp.Create(query)
+                : new QueryOp.Update(query);
     }
 
-    private static Op<?> txn(JsonNode request) throws IOException {
+    private Op<?> txn(JsonNode request) throws IOException {
         List<Txn.Op> steps = new ArrayList<>();
         for (JsonNode each : request.path("Ops")) {
             // Consul's operation struct has one field per kind of operation. Remove the unused
@@ -226,6 +235,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
                     && each.at("/Node/Node") instanceof ObjectNode node) {
                 node.remove("ID"); // Consul has deleted the node by its name.
             }
+            ConsulStructMapper.keepDefaultPort(each.at("/Service/Service"), skipped);
             JsonNode kv = ((ObjectNode) each).remove("KV");
             steps.add(
                     kv == null ? ConsulStructMapper.record(each, Txn.Op.class) : new Txn.Op(kv(kv), null, null, null));

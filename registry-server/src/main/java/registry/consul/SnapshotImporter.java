@@ -64,7 +64,7 @@ final class SnapshotImporter {
                     KvPair tombstone = ConsulStructMapper.pair(row);
                     state.put(KvTable.TOMBSTONES, new Tombstone(tombstone.key(), tombstone.modifyIndex(), 0));
                 }
-                case PREPARED_QUERY -> state.put(QueryTable.QUERIES, ConsulStructMapper.query(row));
+                case PREPARED_QUERY -> state.put(QueryTable.QUERIES, ConsulStructMapper.query(row, skipped));
                 case ACL_TOKEN, ACL_POLICY, ACL_ROLE ->
                     aclObjects.add(AclImporter.rows(MessageType.of(type), List.of(row)));
                 case ACL_AUTH_METHOD -> aclObjects.add(AuthMethodImporter.methods(List.of(row), skipped));
@@ -77,7 +77,7 @@ final class SnapshotImporter {
     }
 
     private void registration(JsonNode row) throws IOException {
-        CatalogRegistration registration = ConsulStructMapper.registration(row);
+        CatalogRegistration registration = ConsulStructMapper.registration(row, skipped);
         long created = row.path("CreateIndex").longValue();
         long modified = row.path("ModifyIndex").longValue();
         // The snapshots of Consul 1.7 omit the indexes of nodes.

@@ -14,8 +14,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.msgpack.core.MessageBufferPacker;
 import org.msgpack.core.MessagePack;
+import registry.api.AclGrants;
 import registry.api.AclToken;
+import registry.api.HealthCheck;
 import registry.api.KvPair;
+import registry.api.PreparedQuery;
 import registry.common.acl.DefaultPolicy;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
@@ -276,6 +279,92 @@ class RaftLogReplayerTest {
         var resolver = new StateTokenResolver("dc1", DefaultPolicy.DENY, _ -> List.of(), Clock.SYSTEM);
         assertThat(resolver.resolve(state, "kept").allows(Permission.write(Resource.ACL, "")))
                 .isTrue();
+    }
+
+    @Test
+    void ignoresRulesOfLegacyManagementToken() throws IOException {
+        var token = Map.of("AccessorID", "a", "SecretID", "s", "Type", "management", "Rules", "key \"a\" {");
+        replay(MessageType.ACL_TOKEN, Map.of("Tokens", List.of(token)));
+
+        assertThat(AclTables.tokens(replayer.finish()).getFirst().grants().policies())
+                .extracting(AclGrants.Link::id)
+                .containsExactly(AclTables.MANAGEMENT);
+    }
+
+    @Test
+    void appliesCheckCasAfterAddressChange() throws IOException {
+        var check = Map.of("Node", "n", "CheckID", "c", "Status", "passing");
+        replay(MessageType.REGISTER, Map.of("Node", "n", "Address", "10.0.0.1", "Check", check));
+        var failed = Map.of("Node", "n", "CheckID", "c", "Status", "critical", "ModifyIndex", index);
+        replay(MessageType.REGISTER, Map.of("Node", "n", "Address", "10.0.0.2"));
+        replay(MessageType.TXN, Map.of("Ops", List.of(Map.of("Check", Map.of("Verb", "cas", "Check", failed)))));
+
+        assertThat(CatalogTable.checksOn(replayer.finish(), "n"))
+                .singleElement()
+                .matches(HealthCheck::isCritical);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"Peer", "SamenessGroup"})
+    void importsQueryOnlyIfItsLastVersionIsLocal(String field) throws IOException {
+        replayQuery("create", "to-peer", Map.of("Service", "db", field, ""));
+        replayQuery("update", "to-peer", Map.of("Service", "db", field, "production"));
+        replayQuery("create", "to-local", Map.of("Service", "db", field, "production"));
+        replayQuery("update", "to-local", Map.of("Service", "db", field, ""));
+
+        assertThat(replayer.finish().table(QueryTable.QUERIES).rows()).containsOnlyKeys("to-local");
+        assertThat(skipped.values()).containsExactly(2);
+    }
+
+    @Test
+    void removesAndCountsFailoverToPeer() throws IOException {
+        var targets = List.of(Map.of("Peer", "production"), Map.of("Datacenter", "dc2"));
+        replayQuery("create", "q", Map.of("Service", "db", "Failover", Map.of("Targets", targets)));
+
+        assertThat(replayer.finish().table(QueryTable.QUERIES).rows().values())
+                .flatExtracting(query -> query.service().failover().targets())
+                .containsExactly(new PreparedQuery.FailoverTarget("dc2"));
+        assertThat(skipped.keySet()).singleElement().asString().startsWith("failover targets");
+    }
+
+    @Test
+    void importsDefaultPortAndCountsOtherPorts() throws IOException {
+        var ports = List.of(Map.of("Port", 9090), Map.of("Port", 8080, "Default", true));
+        var service = Map.of("ID", "api", "Service", "api", "Ports", ports);
+        replay(MessageType.REGISTER, Map.of("Node", "n", "Address", "10.0.0.1", "Service", service));
+
+        assertThat(CatalogTable.instancesOn(replayer.finish(), "n"))
+                .extracting(instance -> instance.service().port())
+                .containsExactly(8080);
+        assertThat(skipped).containsOnlyKeys("additional ports of services");
+    }
+
+    @Test
+    void warnsAboutEachObjectThatWorksDifferently() throws IOException {
+        var readOnly = Map.of("ID", AclTables.READ_ONLY.id(), "Name", "read-only", "Rules", "keyring = \"read\"");
+        replay(MessageType.ACL_POLICY, Map.of("Policies", List.of(readOnly)));
+        var templates = List.of(Map.of("TemplateName", "builtin/dns"), Map.of("TemplateName", "builtin/api-gateway"));
+        var role = Map.of("ID", "r", "Name", "r", "TemplatedPolicies", templates, "Policies", List.of(readOnly));
+        replay(MessageType.ACL_ROLE, Map.of("Roles", List.of(role)));
+        replayQuery("create", "mesh", Map.of("Service", "db", "Connect", true));
+        replayQuery("create", "plain", Map.of("Service", "${match(1)}"));
+        replayQuery("create", "sum", Map.of("Service", "${match(1 + 1)}"));
+        var check = Map.of("Node", "n", "CheckID", "c", "Status", "passing", "Definition", Map.of("SessionName", "s"));
+        replay(MessageType.REGISTER, Map.of("Node", "n", "Address", "10.0.0.1", "Check", check));
+
+        assertThat(ImportWarnings.of(replayer.finish()))
+                .satisfiesExactly(
+                        text -> assertThat(text).contains("role r", "builtin/api-gateway"),
+                        text -> assertThat(text).contains("role r", "gossip keys"),
+                        text -> assertThat(text).contains("\"mesh-\"", "service mesh"),
+                        text -> assertThat(text).contains("\"sum-\"", "unknown variable"),
+                        text -> assertThat(text).contains("check c on node n stays passing"));
+    }
+
+    private void replayQuery(String op, String name, Map<String, ?> service) throws IOException {
+        var template = Map.of("Type", "name_prefix_match");
+        var query = Map.of("ID", name, "Name", name + "-", "Template", template, "Service", service);
+        replay(MessageType.PREPARED_QUERY, Map.of("Op", op, "Query", query));
     }
 
     private void replayUpgrade(String id, String secret, long modifyIndex) throws IOException {
