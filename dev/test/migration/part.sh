@@ -105,6 +105,9 @@ leaves_consul_alone() {
 
 prepare_nodes() {
     local name lines
+    for name in "${servers[@]}"; do
+        must "$name" 'echo "acl { tokens { master = \"$CONSUL_HTTP_TOKEN\" } }" >/etc/consul.d/management.hcl'
+    done
     everywhere "$(block 'validate -from-consul')"
     must $first 'mkdir -p /etc/consul; echo {} >/etc/consul/config.json'
     everywhere "$(block 'cp -aH')"
@@ -182,7 +185,7 @@ switch_site() {
     must $first "$(block 'save consul.snap')"
     switch_nodes "${servers[@]}"
     must $first "timeout 120 bash -c $(printf %q "$(block status/leader)")"
-    must $first "$(block 'acl bootstrap'; block 'restore consul.snap')"
+    must $first "$(block 'restore consul.snap')"
     switch_nodes "${clients[@]}"
     everywhere '! systemctl is-active requires bindsto partof'
     start_dependent_units

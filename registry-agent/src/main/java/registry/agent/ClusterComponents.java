@@ -122,6 +122,7 @@ final class ClusterComponents {
         mayChangeCluster = raftStorage::isProvisional;
         var transport = closer.register(new Transport(raftStorage::clusterId, tls, storage.keyring));
         server = closer.register(createServer(storage, raftStorage, transport, metrics));
+        storage.migration.announceWith(members::set);
         datacenters =
                 config.wan().joinsOthers() ? closer.register(new WanDirectory(config, tls, storage.keyring)) : null;
         if (!config.wan().primary().isEmpty()) {

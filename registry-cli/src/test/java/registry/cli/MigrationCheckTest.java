@@ -103,10 +103,44 @@ class MigrationCheckTest {
         "false, -server -datacenter=dc2, 0"
     })
     void rejectsSecondaryServerThatCannotReplicateAcls(boolean acls, String flags, int code) throws IOException {
-        Result result = check("primary_datacenter = \"DC1\" acl { enabled = %s }".formatted(acls), flags);
+        Result result = check(
+                "primary_datacenter = \"DC1\" bootstrap = %s acl { enabled = %s }"
+                        .formatted(flags.contains("-server"), acls),
+                flags);
 
         assertThat(result.code()).isEqualTo(code);
         assertThat(result.out().contains("List the servers of dc1")).isEqualTo(code == 1);
+    }
+
+    /** KEY, SECONDARY and REPLICATION stand for the settings of that name. */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    3 | ''                        | ''       | Set acl.tokens.initial_management
+                    3 | acl_master_token = "a"    | ''       | ''
+                    3 | acl { enabled = false }   | ''       | ''
+                    3 | ''                        | format   | ''
+                    1 | ''                        | ''       | ''
+                    1 | ''                        | raft/wal | Set acl.tokens.initial_management
+                    1 | acl_master_token = "a"    | raft/wal | ''
+                    3 | SECONDARY KEY acl_master_token = "a" | '' | Set acl.tokens.replication
+                    3 | SECONDARY REPLICATION     | ''       | authenticated connection
+                    3 | SECONDARY REPLICATION KEY | ''       | ''
+                    """)
+    void rejectsServerOnWhichNoTokenCouldRestore(int servers, String hcl, String entry, String rejection)
+            throws IOException {
+        Files.createDirectories(directory.resolve("data").resolve(entry));
+        Files.writeString(directory.resolve("data/node-id"), "");
+        Files.writeString(
+                directory.resolve("z.hcl"),
+                hcl.replace("SECONDARY", "primary_datacenter = \"dc0\" retry_join_wan = [\"127.0.0.1\"]")
+                        .replace("REPLICATION", "acl_replication_token = \"b\"")
+                        .replace("KEY", "encrypt_verify_incoming = true encrypt = \"i0P+gFTkLPg0h53eNYjydg==\""));
+
+        Result result = check("acl { enabled = true }", "-server -bootstrap-expect=" + servers);
+
+        assertThat(result.code()).as(result.out()).isEqualTo(rejection.isEmpty() ? 0 : 1);
+        assertThat(result.out()).contains(rejection);
+        assertThat(result.out().contains("WAL log format")).isEqualTo(entry.equals("raft/wal"));
     }
 
     @ParameterizedTest
@@ -173,13 +207,13 @@ class MigrationCheckTest {
                         "enable_agent_tls_for_checks=false"),
                 warning(
                         "stores all global tokens",
-                        "server=true retry_join_wan=[`127.0.0.3`] primary_datacenter=`dc0` acl{enabled=true}",
+                        "server=true retry_join_wan=[`127.0.0.3`] primary_datacenter=`dc0` bootstrap=true acl{enabled=true}",
                         "acl{enable_token_replication=true}",
                         "enable_acl_replication=true",
                         "acl_replication_token=`a`",
                         "acl{enabled=false}",
                         "datacenter=`dc0`",
-                        "server=false"),
+                        "server=false bootstrap=false"),
                 warning(
                         "regardless of acl.token_ttl",
                         "acl{enabled=true} acl_down_policy=`deny`",

@@ -80,6 +80,7 @@ public final class Server implements ServerClient, AutoCloseable {
     private final ServerContext context;
     private final EndpointRegistry handlers;
     private final AccessControl access;
+    private final RestoreGate restoreGate;
 
     private final RetryFence retryFence;
     private final boolean allowsAnonymous;
@@ -153,6 +154,7 @@ public final class Server implements ServerClient, AutoCloseable {
         }
         access = new AccessControl(tokens, handlers, this.consensus);
         blockingReads = new BlockingQueries(store, this.consensus, handlers::plan, responseCache, access);
+        restoreGate = new RestoreGate(store, this.consensus, members);
         members.onChange(leader::wake);
         leader.start(fsm::leadingTerm, Features.leaderTasks(context), blockingReads::leadershipLost);
         for (Feature feature : Features.ALL) {
@@ -214,14 +216,33 @@ public final class Server implements ServerClient, AutoCloseable {
     }
 
     /**
+     * Closes the {@link RestoreGate}, because this server has not imported its Consul state. Call this at most once,
+     * before the first request of a client.
+     *
+     * @param onData runs on another thread as soon as the cluster has been restored or holds data. It may block.
+     */
+    public void awaitRestore(Runnable onData) {
+        restoreGate.awaitRestore(onData);
+    }
+
+    /**
      * Writes a snapshot archive that contains every write acknowledged before this call. Works on a follower too, and
      * needs no token, because the data comes from this process.
      *
      * @param timeout how long to wait for a leader to confirm that the local state is up to date
-     * @throws IOException if the timeout expires or writing fails
+     * @throws IOException if the timeout expires, the cluster is waiting for a restore, or writing fails
      */
     public void writeSnapshot(OutputStream out, Duration timeout) throws IOException, InterruptedException {
+        requireOpenGate();
         SnapshotFeature.writeLocal(context, out, timeout);
+        // The local state may have been outdated at the first check.
+        requireOpenGate();
+    }
+
+    private void requireOpenGate() throws IOException {
+        if (restoreGate.isClosed()) {
+            throw new IOException(RestoreGate.REASON);
+        }
     }
 
     /** Ends all lock-delays. Only {@code test-cluster} uses this method; no route leads to it. */
@@ -243,6 +264,10 @@ public final class Server implements ServerClient, AutoCloseable {
 
     @Override
     public ApiResponse call(ServerRequest request) throws InterruptedException {
+        return restoreGate.call(request, this::dispatch);
+    }
+
+    private ApiResponse dispatch(ServerRequest request) throws InterruptedException {
         return switch (request.route().kind()) {
             case QUERY -> blockingReads.read(request);
             case LEADER_QUERY -> leaderQuery(request);
@@ -323,7 +348,7 @@ public final class Server implements ServerClient, AutoCloseable {
 
     @Override
     public @Nullable ApiResponse tryQuery(ServerRequest request) {
-        return blockingReads.readNow(request);
+        return restoreGate.isClosed() ? null : blockingReads.readNow(request);
     }
 
     @Override
@@ -385,6 +410,7 @@ public final class Server implements ServerClient, AutoCloseable {
     /** Stops the server. Pending blocking queries fail with an error. */
     @Override
     public void close() {
+        restoreGate.stop();
         leader.close();
         for (Feature feature : Features.ALL) {
             feature.stop(context);

@@ -213,7 +213,7 @@ final class ConsulDataIT {
 
     /** The second datacenter has been migrated already, and forwards its clients' requests. */
     @Test
-    void servesNobodyUntilImportSucceedsAfterCrashAndFailure() throws Exception {
+    void servesNobodyUntilImportSucceedsAfterCrash() throws Exception {
         Path data = dataDir("acl");
         // The import blocks while it reads this file from a pipe.
         Path meta = data.resolve("raft/snapshots/2-330-1797528724055/meta.json");
@@ -243,11 +243,6 @@ final class ConsulDataIT {
                     .contains("may be starting")
                     .doesNotContain("retry_join");
             server.kill();
-
-            server.spawn();
-            awaitRejectionByImport(requests);
-            Files.writeString(meta, "damaged");
-            assertThat(server.awaitExit(WAIT_TIMEOUT)).isEqualTo(1);
 
             Files.move(savedMeta, meta, StandardCopyOption.REPLACE_EXISTING);
             for (String start : List.of("import", "ordinary restart")) {
@@ -291,26 +286,21 @@ final class ConsulDataIT {
     }
 
     @Test
-    void failsToStartAndImportsNothingWhileConsulStateIsUnreadable() throws Exception {
+    void waitsForRestoreIfConsulStateIsUnreadable() throws Exception {
         Path data = dataDir("plain");
         byte[] log = Files.readAllBytes(data.resolve("raft/raft.db"));
         Files.write(data.resolve("raft/raft.db"), new byte[8192]);
-        enableMaintenance(data, "_node_maintenance", "");
         try (AgentProcess agent = AgentProcess.agent().dataDir(data).prepare()) {
-            assertThat(Launcher.awaitExit(agent.spawn(), WAIT_TIMEOUT)).isEqualTo(1);
-            assertThat(agent.log())
-                    .contains("failed to import Consul state")
-                    .contains("is not a BoltDB file")
-                    .contains("to start without that state, move");
+            agent.spawn();
+            Awaitility.await()
+                    .ignoreExceptions()
+                    .until(() -> agent.get("/v1/health/summary").text().contains("waiting for a restore"));
+            assertThat(agent.log()).contains("failed to import Consul state").contains("is not a BoltDB file");
 
-            // The operator repairs Consul and ends the maintenance before the next attempt.
             Files.write(data.resolve("raft/raft.db"), log);
-            Files.delete(data.resolve("checks/_node_maintenance"));
-            agent.restart();
+            assertThat(agent.cli("snapshot", "restore", data.toString()).exit()).isZero();
             assertThat(keys(agent)).isEqualTo(308);
-            assertThat(agent.get("/v1/agent/checks").text())
-                    .contains("service:web-1")
-                    .doesNotContain("_node_maintenance");
+            assertThat(agent.get("/v1/agent/checks").text()).contains("service:web-1");
         }
     }
 

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -91,7 +92,6 @@ final class MigrationGuideIT {
                         "save consul.snap",
                         "ln -sf",
                         "status/leader",
-                        "acl bootstrap",
                         "restore consul.snap",
                         "## " + VERIFY,
                         "## " + RESUME);
@@ -119,32 +119,45 @@ final class MigrationGuideIT {
 
     /** Two servers import nothing, so they know neither the operator's nor the default token. */
     @Test
-    void serversWithoutInitialManagementTokenRestoreWithTemporaryToken() throws Exception {
+    void serversWithoutInitialManagementTokenFailCheckAndRestoreOnceItIsSet() throws Exception {
         prepareConsul(Cluster.of(2));
         startConsul(cluster.nodes());
         changeData();
         Map<String, Object> acl = GuideSite.aclWithDefaultToken(server);
+        cluster.nodes().forEach(node -> node.agent().reconfigure("acl", acl));
+        Launcher.Result check =
+                operator.trySh(server, operator.follow(GUIDE, CHECK).block("validate"));
+        assertThat(check.out()).contains("Set acl.tokens.initial_management", "FAILED");
+
         try (var servers = operator.follow(GUIDE, SERVERS)) {
             servers.skip("apt install", "dnf swap", "DEPENDENT_UNITS");
             servers.run(server, "snapshot save");
             for (Node node : cluster.nodes()) {
-                node.agent().reconfigure("acl", acl);
                 servers.run(node, "ln -s");
             }
             servers.run(server, "status/leader");
-            servers.run(server, "acl bootstrap");
+            assertThat(operator.trySh(server, "registry acl bootstrap").out())
+                    .contains("cannot bootstrap", "initial_management");
+
+            Map<String, Object> repaired = new HashMap<>(acl);
+            Map<Object, Object> agentTokens = new HashMap<>((Map<?, ?>) acl.get("tokens"));
+            agentTokens.put("initial_management", TOKEN);
+            repaired.put("tokens", agentTokens);
+            for (Node node : cluster.nodes()) {
+                node.agent().reconfigure("acl", repaired);
+                operator.sh(node, "systemctl restart consul");
+            }
+            servers.run(server, "status/leader");
             servers.run(server, "snapshot restore");
         }
 
         assertCurrentData();
-        assertThat(operator.trySh(server, "registry acl token read -self").out())
-                .contains("ACL not found");
         assertThat(operator.trySh(server, "registry acl bootstrap").out()).contains("no longer allowed");
     }
 
     /**
-     * Each node has a configured watch. The watch on s2 is never suspended, and each direction pauses until it has
-     * removed its backends.
+     * Each node has a configured watch. The watch on s2 is never suspended. It keeps its backends while the servers
+     * switch, and the rollback pauses until it has removed them.
      */
     @Test
     @RequiresPrograms("haproxy")
@@ -178,9 +191,17 @@ final class MigrationGuideIT {
                 servers.run(node, "ln -s");
             }
             servers.run(server, "status/leader");
-            unprotected.awaitBackends("");
-            assertBackendsKept(onServer, onClient);
+            int calls = unprotected.history().size();
+            // This request outlasts the first query of the watch.
+            eventually()
+                    .until(() -> cluster.node("s2")
+                            .get("/v1/health/service/web")
+                            .text()
+                            .contains("have not imported"));
             servers.run(server, "snapshot restore");
+            await().until(() -> unprotected.history().size() > calls);
+            assertThat(unprotected.history().subList(calls - 1, calls + 1)).containsOnly("c1");
+            assertBackendsKept(onServer, onClient);
             // Step 4 requires this for a service with a single instance.
             suspendWatches(client);
             servers.run(client, "ln -s");
@@ -488,15 +509,20 @@ final class MigrationGuideIT {
                 servers.run(node, "ln -s");
             }
             servers.run(nodes.getFirst(), "status/leader");
-            nodes.forEach(node -> node.agent().awaitReady());
-            // These servers already accept the operator's token.
-            servers.skip("acl bootstrap");
             if (nodes.size() == 1) {
-                // The guide makes the restore optional for a single server.
+                // A single server has imported Consul's data.
                 servers.skip("snapshot restore");
             } else {
+                if (!nodes.contains(server)) {
+                    // A secondary accepts the operator's token once it has replicated it.
+                    eventually()
+                            .until(() -> nodes.getFirst()
+                                    .get("/v1/operator/raft/configuration")
+                                    .isOk());
+                }
                 servers.run(nodes.getFirst(), "snapshot restore");
             }
+            nodes.forEach(node -> node.agent().awaitReady());
         }
     }
 

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -12,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -35,23 +37,33 @@ import registry.consul.ConsulState;
 import registry.consul.SnapshotMeta;
 import registry.rpc.Credential;
 import registry.server.Server;
+import registry.server.members.SerfHealthReconciler;
 import registry.server.snapshot.RestoreUploader;
 
 /**
  * The one-time import of a Consul data directory: the node ID, the services and checks registered through the API and,
  * on a single server, the cluster state.
  *
- * <p>The import runs on the first start in the directory. A marker file exists while it is in progress, so that it is
- * repeated after a crash. The contents of Consul's files are not modified.
+ * <p>The import runs on the first start in the directory, and does not modify the contents of Consul's files. A marker
+ * file records its progress:
+ *
+ * <ol>
+ *   <li>The file is empty while the import runs, so that it is repeated after a crash.
+ *   <li>If a server has imported everything but the cluster state, the file contains {@link #AWAITING_RESTORE}, and the
+ *       server calls {@link Server#awaitRestore} at every start.
+ *   <li>The file is deleted when the cluster holds data, or when the operator has removed Consul's state.
+ * </ol>
  */
 public final class ConsulMigration {
     private static final Logger log = LoggerFactory.getLogger(ConsulMigration.class);
     private static final String MARKER_FILE = "consul-import";
+    private static final String AWAITING_RESTORE = "awaiting restore\n";
     private static final Duration LEADER_WAIT_TIMEOUT = Duration.ofMinutes(1);
 
     private final Path dataDir;
     private final Path markerFile;
     private volatile boolean isPending;
+    private BiConsumer<String, String> metadata = (_, _) -> {};
 
     private ConsulMigration(Path dataDir, Path markerFile, boolean isPending) {
         this.dataDir = dataDir;
@@ -72,6 +84,11 @@ public final class ConsulMigration {
         return new ConsulMigration(dataDir, markerFile, Files.exists(markerFile));
     }
 
+    /** Sets the function that gossips a key and its value, or removes the key if the value is empty. */
+    public void announceWith(BiConsumer<String, String> publisher) {
+        metadata = publisher;
+    }
+
     /**
      * Returns a warning if an agent would ignore Consul's data in the directory. Changes nothing.
      *
@@ -79,7 +96,8 @@ public final class ConsulMigration {
      * accident. The warning therefore leaves that decision to the operator.
      */
     public static Optional<String> importWarning(Path dataDir) throws IOException {
-        if (!hasOwnData(dataDir) || !hasConsulData(dataDir) || Files.exists(dataDir.resolve(MARKER_FILE))) {
+        boolean isInterrupted = Files.exists(dataDir.resolve(MARKER_FILE)) && !isAwaitingRestore(dataDir);
+        if (!hasOwnData(dataDir) || !hasConsulData(dataDir) || isInterrupted) {
             return Optional.empty();
         }
         return Optional.of(("Consul's data in %s will not be imported, because registry already has its own "
@@ -88,6 +106,12 @@ public final class ConsulMigration {
                         + "have returned to Consul since, complete the last step "
                         + "of docs/guides/roll-back-to-consul.md before you migrate again")
                 .formatted(dataDir));
+    }
+
+    /** Returns whether a server has started in the directory, and has not seen a restore yet. */
+    public static boolean isAwaitingRestore(Path dataDir) throws IOException {
+        Path markerFile = dataDir.resolve(MARKER_FILE);
+        return Files.exists(markerFile) && Files.size(markerFile) > 0;
     }
 
     private static boolean hasOwnData(Path dataDir) {
@@ -120,24 +144,42 @@ public final class ConsulMigration {
      * API requests. On a single server, blocks for up to a minute until the server becomes the leader.
      *
      * @param server the local server, or null on a client agent
-     * @throws IOException if the state of a single Consul server cannot be read, or if no leader is elected in time.
-     *     The agent must then fail instead of starting with empty state.
+     * @throws IOException if a file cannot be written, or if no leader is elected in time. The agent must then fail
+     *     instead of starting with empty state.
      */
     public void complete(AgentConfig config, LocalStore store, @Nullable Server server) throws IOException {
         if (!isPending) {
             return;
         }
-        log.info("found Consul data in data_dir, starting import: path={}", dataDir);
-        if (ConsulState.isAt(dataDir)) {
-            // Restrict access to the directory, because Consul's snapshots contain ACL tokens and are world-readable.
-            PrivateFiles.createDirectory(dataDir.resolve("raft"));
-            if (server != null && config.server().bootstrapExpect() == 1 && awaitSoleLeadership(config, server)) {
-                importState(config, server);
-            } else {
-                logManualImportSteps(server != null);
+        boolean isStateImported = false;
+        if (!isAwaitingRestore(dataDir)) {
+            log.info("found Consul data in data_dir, starting import: path={}", dataDir);
+            if (ConsulState.isAt(dataDir)) {
+                // Restrict access to the directory, because Consul's snapshots contain ACL tokens and are
+                // world-readable.
+                PrivateFiles.createDirectory(dataDir.resolve("raft"));
+                isStateImported = server != null
+                        && config.server().bootstrapExpect() == 1
+                        && awaitSoleLeadership(config, server)
+                        && importState(config, server);
             }
+            // Store the registrations last. After a failed import, Consul may run again and remove some.
+            importRegistrations(config, store);
         }
-        // Store the registrations last. After a failed import, Consul may run again and remove some.
+        if (isStateImported || !ConsulState.isAt(dataDir)) {
+            deleteMarker();
+        } else if (server == null) {
+            log.warn(
+                    "Consul server state was not imported because this agent is not a server: path={}",
+                    dataDir.resolve("raft"));
+            deleteMarker();
+        } else {
+            awaitRestore(server);
+        }
+        isPending = false;
+    }
+
+    private void importRegistrations(AgentConfig config, LocalStore store) throws IOException {
         Registrations found = registrations(
                 ConsulAgentStateReader.read(dataDir, Instant.now()),
                 config.checks().enableScripts());
@@ -147,13 +189,30 @@ public final class ConsulMigration {
                 found.services().size(),
                 found.checks().size());
         found.skipped().forEach(line -> log.warn("skipped Consul registration during import: reason=\"{}\"", line));
-        Files.delete(markerFile);
-        // If the marker survived a power failure, the next start would overwrite newer writes.
-        DurableFiles.syncDirectory(dataDir);
-        isPending = false;
     }
 
-    /** Returns whether there is data to import and {@link #complete} has not succeeded yet. */
+    private void deleteMarker() throws IOException {
+        Files.deleteIfExists(markerFile);
+        // If the marker survived a power failure, the next start would overwrite newer writes.
+        DurableFiles.syncDirectory(dataDir);
+    }
+
+    private void awaitRestore(Server server) throws IOException {
+        DurableFiles.replace(markerFile, AWAITING_RESTORE.getBytes(StandardCharsets.US_ASCII));
+        logManualImportSteps();
+        metadata.accept(SerfHealthReconciler.AWAITS_RESTORE, "true");
+        server.awaitRestore(() -> {
+            try {
+                deleteMarker();
+            } catch (IOException e) {
+                log.warn("failed to delete import marker: path={} error=\"{}\"", markerFile, DurableFiles.explain(e));
+            }
+            metadata.accept(SerfHealthReconciler.AWAITS_RESTORE, "");
+            log.info("cluster holds data, no restore is needed");
+        });
+    }
+
+    /** Returns whether the marker file exists and {@link #complete} has not succeeded yet. */
     public boolean isPending() {
         return isPending;
     }
@@ -204,9 +263,9 @@ public final class ConsulMigration {
         return read;
     }
 
-    private void importState(AgentConfig config, Server server) throws IOException {
+    /** Returns false if Consul's state cannot be read. */
+    private boolean importState(AgentConfig config, Server server) throws IOException {
         ConsulState.Imported imported;
-        Path archive = dataDir.resolve("consul-import.snap");
         try {
             ConsulState state = ConsulState.open(dataDir);
             List<String> servers = state.meta().servers();
@@ -218,15 +277,13 @@ public final class ConsulMigration {
                         servers.size());
             }
             imported = state.convert(config.node().datacenter());
-            try (var out = new BufferedOutputStream(PrivateFiles.create(archive))) {
-                imported.writeTo(out);
-            }
         } catch (IOException e) {
-            throw new IOException(
-                    ("failed to import Consul state from \"%s\": %s; to start without that state, "
-                                    + "move %s out of the data directory")
-                            .formatted(dataDir, DurableFiles.explain(e), dataDir.resolve("raft")),
-                    e);
+            log.error("failed to import Consul state: path={} error=\"{}\"", dataDir, DurableFiles.explain(e));
+            return false;
+        }
+        Path archive = dataDir.resolve("consul-import.snap");
+        try (var out = new BufferedOutputStream(PrivateFiles.create(archive))) {
+            imported.writeTo(out);
         }
         try (InputStream in = Files.newInputStream(archive)) {
             new RestoreUploader(server, Credential.ServerAuthority.INSTANCE).run(in);
@@ -235,6 +292,7 @@ public final class ConsulMigration {
         }
         imported.report().summary().lines().forEach(log::info);
         imported.report().warnings().forEach(log::warn);
+        return true;
     }
 
     /**
@@ -274,17 +332,8 @@ public final class ConsulMigration {
         }
     }
 
-    /**
-     * Logs that the cluster state was not imported and, on a server, how to import it manually. In a cluster of several
-     * servers, the operator has to find the server with the latest state.
-     */
-    void logManualImportSteps(boolean isServer) {
-        if (!isServer) {
-            log.warn(
-                    "Consul server state was not imported because this agent is not a server: path={}",
-                    dataDir.resolve("raft"));
-            return;
-        }
+    /** Logs how to restore the cluster state. Without a snapshot, the operator has to find the latest state. */
+    void logManualImportSteps() {
         String lastEntry;
         try {
             SnapshotMeta meta = ConsulState.open(dataDir).meta();
@@ -293,9 +342,9 @@ public final class ConsulMigration {
             lastEntry = "unreadable: " + DurableFiles.explain(e);
         }
         log.warn(
-                "Consul server state was NOT imported because automatic import requires a "
-                        + "single server with bootstrap_expect=1: path={} last_entry=\"{}\". "
-                        + "To import the state, compare last_entry on all servers. On the server "
+                "Consul server state was NOT imported, so this server serves no data until the cluster has some: "
+                        + "path={} last_entry=\"{}\". If \"registry status\" asks for a restore, restore a snapshot "
+                        + "of Consul. Without one, compare last_entry on all servers. On the server "
                         + "with the highest term and index, run: registry snapshot restore {}",
                 dataDir.resolve("raft"),
                 lastEntry,

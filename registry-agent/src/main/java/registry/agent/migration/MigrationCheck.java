@@ -6,8 +6,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import registry.agent.autojoin.AutoJoinEntry;
 import registry.agent.autojoin.NoAddressesException;
 import registry.agent.config.AgentConfig;
@@ -21,6 +23,8 @@ import registry.common.os.DurableFiles;
  * can run next to Consul.
  */
 public final class MigrationCheck {
+    private static final String IMPORT_SUBJECT = "Whether Consul's data would be imported: ";
+
     /** The merged settings, including those that the agent ignores. */
     private final JsonNode settings;
 
@@ -54,7 +58,7 @@ public final class MigrationCheck {
     private void checkHost(AgentConfig config) {
         listUnchecked(config);
         if (!config.node().devMode()) {
-            checkDataDir();
+            checkData(config);
         }
         new TlsCheck(config, warnings, rejected).run();
         new SettingsCheck(config, settings, warnings).run();
@@ -82,24 +86,34 @@ public final class MigrationCheck {
         }
     }
 
-    private void checkDataDir() {
+    private void checkData(AgentConfig config) {
+        try {
+            Path dataDir = accessibleDataDir();
+            Optional<String> ignoredData = dataDir == null ? Optional.empty() : ConsulMigration.importWarning(dataDir);
+            ignoredData.ifPresent(warnings::add);
+            if (config.node().server()
+                    && (dataDir == null || ignoredData.isEmpty() || ConsulMigration.isAwaitingRestore(dataDir))) {
+                new RestoreCheck(config, warnings, rejected).run(dataDir);
+            }
+        } catch (IOException e) {
+            unchecked.add(IMPORT_SUBJECT + DurableFiles.explain(e));
+        }
+    }
+
+    /** Returns null, and reports why, if the data directory cannot be examined. */
+    private @Nullable Path accessibleDataDir() {
         String name = settings.path("data_dir").asText();
         if (name.isEmpty()) {
             warnings.add("data_dir is not set, and the agent does not start without it. To check "
                     + "whether Consul's data would be imported, pass Consul's -data-dir flag");
-            return;
+            return null;
         }
         Path dataDir = Path.of(name);
-        String subject = "Whether Consul's data would be imported: ";
         if (!Files.notExists(dataDir) && !Files.isExecutable(dataDir)) {
-            unchecked.add(subject + "this user cannot read " + dataDir);
-            return;
+            unchecked.add(IMPORT_SUBJECT + "this user cannot read " + dataDir);
+            return null;
         }
-        try {
-            ConsulMigration.importWarning(dataDir).ifPresent(warnings::add);
-        } catch (IOException e) {
-            unchecked.add(subject + DurableFiles.explain(e));
-        }
+        return dataDir;
     }
 
     /** Warns about settings that a running Consul cluster can do without, unlike a new cluster. */

@@ -58,7 +58,7 @@ public final class AgentTokens {
         this.config = config;
         this.nodeSecret = nodeSecret(dataDir.resolve(NODE_SECRET_FILE));
         if (config.persist()) {
-            overrides = read(config);
+            overrides = read(file, config);
         }
     }
 
@@ -76,7 +76,12 @@ public final class AgentTokens {
         return generated;
     }
 
-    private Map<AgentTokenType, String> read(Config settings) throws IOException {
+    /** Returns whether a token of the given type is stored in a data directory. Changes nothing. */
+    public static boolean isPersisted(Path dataDir, AgentTokenType type) throws IOException {
+        return read(dataDir.resolve(TOKENS_FILE), new Config(Map.of(), true)).containsKey(type);
+    }
+
+    private static Map<AgentTokenType, String> read(Path file, Config settings) throws IOException {
         if (!Files.exists(file)) {
             return Map.of();
         }
@@ -185,7 +190,7 @@ public final class AgentTokens {
         if (!next.persist()) {
             overrides = Map.of();
         } else if (!config.persist()) {
-            overrides = DiskIo.call(() -> read(next));
+            overrides = DiskIo.call(() -> read(file, next));
         }
         config = next;
     }

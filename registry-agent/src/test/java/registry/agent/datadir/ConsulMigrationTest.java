@@ -158,6 +158,17 @@ class ConsulMigrationTest {
         assertThat(ConsulMigration.begin(dir).nodeId("")).isEmpty();
     }
 
+    @Test
+    void importsDefaultPortOfServiceWithSeveralPorts() throws Exception {
+        file("services/a", """
+                {"Service":{"ID":"api-1","Service":"api","Port":0,
+                 "Ports":[{"Name":"grpc","Port":9090},{"Name":"http","Port":8080,"Default":true}]}}
+                """);
+
+        assertThat(read().services()).extracting(ServiceDefinition::port).containsExactly(8080);
+        assertThat(read().skipped()).singleElement().asString().contains("additional ports of service api-1");
+    }
+
     @ParameterizedTest
     @CsvSource({
         "node-id, true, false",
@@ -169,7 +180,7 @@ class ConsulMigrationTest {
     })
     void warnsExactlyWhenConsulDataIsNotImported(String files, boolean imports, boolean warns) throws Exception {
         for (String name : files.split(" ", -1)) {
-            file(name, "88ada96b-d328-722c-275e-3544b50d6acf");
+            file(name, name.equals("consul-import") ? "" : "88ada96b-d328-722c-275e-3544b50d6acf");
         }
 
         assertThat(ConsulMigration.importWarning(dir).isPresent()).isEqualTo(warns);
@@ -180,7 +191,7 @@ class ConsulMigrationTest {
     void quotesDataDirInSuggestedImportCommand() throws Exception {
         Path dataDir = Files.createDirectory(dir.resolve("my data"));
         try (var log = new CapturedLog(ConsulMigration.class)) {
-            ConsulMigration.begin(dataDir).logManualImportSteps(true);
+            ConsulMigration.begin(dataDir).logManualImportSteps();
 
             assertThat(log.messages()).anyMatch(line -> line.endsWith("registry snapshot restore '" + dataDir + "'"));
         }

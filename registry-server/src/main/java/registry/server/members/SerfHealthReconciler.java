@@ -89,6 +89,12 @@ public final class SerfHealthReconciler {
      */
     private static final Duration IMPORTED_NODE_TIMEOUT = Duration.ofMinutes(10);
 
+    /**
+     * The gossip metadata key of a server that has not imported its Consul state. It is copied to the metadata of the
+     * server's {@code consul} service.
+     */
+    public static final String AWAITS_RESTORE = "awaits_restore";
+
     private static final String CONSUL = "consul";
     private static final Map<String, String> SERVER_META = Map.of(
             "non_voter", "false",
@@ -496,7 +502,11 @@ public final class SerfHealthReconciler {
     }
 
     private static NodeService consulService(Peer member) {
-        return NodeService.of(CONSUL, CONSUL, List.of(), new TreeMap<>(SERVER_META), member.rpcPort());
+        var meta = new TreeMap<>(SERVER_META);
+        if (member.metadata().containsKey(AWAITS_RESTORE)) {
+            meta.put(AWAITS_RESTORE, "true");
+        }
+        return NodeService.of(CONSUL, CONSUL, List.of(), meta, member.rpcPort());
     }
 
     private static boolean hasConsulService(State state, String node, NodeService expected) {
