@@ -271,6 +271,7 @@ class MainTest {
                 "-bind=127.0.0.1",
                 "-data-dir=" + empty,
                 "-retry-join=exec=list pw4711",
+                "-hcl=encrypt_verify_incoming=false",
                 empty.toString());
         assertThat(result.out()).contains("PASSED").doesNotContain("4711");
     }

@@ -37,6 +37,7 @@ class MigrationCheckTest {
     private Result check(String hcl, String flags) throws IOException {
         Files.writeString(directory.resolve("base.hcl"), """
                 bind_addr = "127.0.0.1" node_name = "n1" retry_join = ["127.0.0.2"] data_dir = "%s/data"
+                encrypt_verify_incoming = false
                 """.formatted(directory));
         Files.writeString(directory.resolve("consul.env"), "");
         Files.writeString(directory.resolve("site.hcl"), hcl);
@@ -68,6 +69,7 @@ class MigrationCheckTest {
                     gossip_lan { gossip_nodes = 5 }  | ''                          | Ignored   | gossip_lan.gossip_nodes
                     gossip_lan { probe_interval = "soon" } | ''                    | Rejected  | gossip_lan.probe_interval
                     gossip_lan { suspicion_mult = 1.5 }    | ''                    | Rejected  | gossip_lan.suspicion_mult: 1.5, expected an integer
+                    encrypt_verify_incoming = true   | -retry-join=203.0.113.1     | Rejected  | has no gossip key
                     enable_syslog = true             | ''                          | Warnings  | enable_syslog has no effect
                     limits { rpc_rate = 5 }          | ''                          | Warnings  | not rate limited
                     connect { enabled = true }       | ''                          | Unchecked | connectAware
@@ -179,7 +181,7 @@ class MigrationCheckTest {
         "-retry-join=s1.consul.example.org., false"
     })
     void warnsIfAllJoinAddressesAreInOwnDomain(String flags, boolean warns) {
-        Result result = run("-from-consul -bind=127.0.0.1 " + flags);
+        Result result = run("-from-consul -bind=127.0.0.1 -hcl=encrypt_verify_incoming=false " + flags);
 
         assertThat(result.code()).isZero();
         assertThat(result.out().contains("Only a running cluster resolves")).isEqualTo(warns);

@@ -16,6 +16,7 @@ import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
 import registry.agent.datadir.ConsulMigration;
+import registry.agent.gossip.seed.IsolationCheck;
 import registry.common.os.DurableFiles;
 
 /**
@@ -61,6 +62,7 @@ public final class MigrationCheck {
             checkData(config);
         }
         new TlsCheck(config, warnings, rejected).run();
+        new IsolationCheck(config, Path.of("")).run(rejected::add, unchecked::add);
         new SettingsCheck(config, settings, warnings).run();
         checkClusterFormation(config);
         config.gossip().autoJoin().forEach(entry -> checkAutoJoin("retry_join", entry, rejected));
