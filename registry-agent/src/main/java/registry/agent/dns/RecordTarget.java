@@ -39,7 +39,7 @@ record RecordTarget(
      * @param tagged the tagged addresses, or null. If {@code address} is IPv4, the {@code lan_ipv6} or {@code wan_ipv6}
      *     entry supplies the target's IPv6 address. If it is IPv6, the {@code lan_ipv4} or {@code wan_ipv4} entry
      *     supplies the IPv4 address.
-     * @param prefersWan whether the WAN entry takes precedence over the LAN entry
+     * @param prefersWan whether the WAN entry takes precedence over the LAN entry. Otherwise, it is never used.
      */
     static @Nullable RecordTarget of(String address, @Nullable Map<String, String> tagged, boolean prefersWan) {
         byte[] ip = DnsNames.address(address);
@@ -48,7 +48,7 @@ record RecordTarget(
             Map<String, String> taggedAddresses = tagged == null ? Map.of() : tagged;
             String lan = taggedAddresses.getOrDefault("lan" + family, "");
             String wan = taggedAddresses.getOrDefault("wan" + family, "");
-            String other = lan.isEmpty() || (prefersWan && !wan.isEmpty()) ? wan : lan;
+            String other = prefersWan && !wan.isEmpty() ? wan : lan;
             return new RecordTarget(ip, DnsNames.address(other), null);
         }
         Name host = DnsNames.of(address);

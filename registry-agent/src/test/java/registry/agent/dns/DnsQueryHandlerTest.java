@@ -194,7 +194,9 @@ class DnsQueryHandlerTest {
         catalog.node("wan", "fd00::2", Map.of()).tagged("wan", "wan_ipv4", "192.0.2.2");
         assertThat(records(udp("lan.node.consul.", Type.AAAA))).containsExactly("AAAA fd00:0:0:0:0:0:0:1");
         assertThat(records(udp("lan.node.consul.", Type.A))).containsExactly("A 10.0.0.1");
-        assertThat(records(udp("wan.node.consul.", Type.A))).containsExactly("A 192.0.2.2");
+        assertThat(records(udp("wan.node.consul.", Type.A)))
+                .as("local clients get no WAN address")
+                .isEmpty();
         assertThat(records(udp("web.service.consul.", Type.AAAA))).containsExactly("AAAA fd00:0:0:0:0:0:0:1");
         assertThat(records(udp("own.service.consul.", Type.AAAA)))
                 .as("a service with its own address does not inherit the node's addresses")
