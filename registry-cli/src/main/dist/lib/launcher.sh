@@ -136,6 +136,7 @@ exec_java() {
     [ "$_registry_files" != "$(ulimit -Hn)" ] || _registry_files=
     # Reasons for the JVM options:
     # - UsePerfData is off to avoid /tmp/hsperfdata and a thread that wakes up 20 times per second. jcmd still works.
+    # - The JVM logs its warnings to standard error. By default, they would be mixed into a command's output.
     # - The collector and the class path must match those of the AOT training run (dev/build/aot.sh).
     # - Compact object headers are off. They would save a tenth of the heap, but the class alignment that they require
     #   costs an extra 3 MB for 8,000 classes.
@@ -152,7 +153,7 @@ exec_java() {
     $_registry_run "$_registry_java" -Xms16m -XX:-UseBASE64Intrinsics \
         -XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:-AOTAdapterCaching \
         -XX:ArchiveRelocationMode=0 $_registry_jvm_flags \
-        ${_registry_cache:+"-XX:AOTCache=$_registry_cache"} -Xlog:aot=off -Xlog:cds=off \
+        ${_registry_cache:+"-XX:AOTCache=$_registry_cache"} -Xlog:disable -Xlog:all=warning,aot=off,cds=off:stderr \
         --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow \
         -Dorg.eclipse.jetty.util.referencesPerCacheLine=16 -Djava.locale.providers=FALLBACK \
         -Dstdout.encoding=UTF-8 -Dstderr.encoding=UTF-8 -Dcom.google.protobuf.use_unsafe_pre22_gencode=true \

@@ -114,6 +114,15 @@ class LauncherIT {
         assertThat(result.out()).containsPattern("AOTCache += .*" + cache + "\\.aot");
     }
 
+    @Test
+    @Tag("jvm")
+    void printsJvmWarningToStandardError() throws Exception {
+        Result result = run(HOME, Map.of("REGISTRY_JAVA_OPTS", "-XX:NewSize=32m -XX:MaxNewSize=24m"), "keygen");
+
+        assertThat(result.out()).matches("\\S{44}\n");
+        assertThat(result.err()).contains("[warning]", "NewSize");
+    }
+
     /** {@code System.exit} loads a logger, and opens every jar to find it. */
     @Test
     @Tag("jvm")
