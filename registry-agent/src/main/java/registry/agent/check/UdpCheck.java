@@ -24,6 +24,10 @@ record UdpCheck(String udp) implements Check {
             InetAddress address =
                     TcpDialer.resolve("udp", to.host(), context.timeout()).getFirst();
             socket.connect(new InetSocketAddress(address, to.port()));
+            if (socket.getLocalSocketAddress().equals(socket.getRemoteSocketAddress())) {
+                // The target port was free, and has become the source port. The check would receive its own datagram.
+                throw new PortUnreachableException();
+            }
             socket.setSoTimeout(Math.clamp((deadline - System.nanoTime()) / 1_000_000, 1, Integer.MAX_VALUE));
             // The payload is one byte long, because an empty datagram would not be sent on this connected socket.
             socket.send(new DatagramPacket(new byte[1], 1));

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.io.OutputStream;
+import java.net.ConnectException;
 import java.net.Socket;
 import java.net.SocketAddress;
 import java.net.SocketTimeoutException;
@@ -46,6 +47,13 @@ final class BoundedSocket extends Socket {
     @Override
     public void connect(SocketAddress address) throws IOException {
         connect(address, Math.clamp(remainingNanos() / 1_000_000, 1, Integer.MAX_VALUE));
+        if (getLocalSocketAddress().equals(getRemoteSocketAddress())) {
+            // Linux can choose a closed local port as the source port, and the socket then connects to itself.
+            // Close it with a reset, because TIME_WAIT would keep the service from binding its port.
+            setSoLinger(true, 0);
+            close();
+            throw new ConnectException("Connection refused");
+        }
         expiry = Clock.SYSTEM.after(Duration.ofNanos(remainingNanos()), this::close);
     }
 
