@@ -3,8 +3,11 @@ package registry.agent.outbound;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.security.cert.Certificate;
+import java.security.cert.X509Certificate;
 import java.util.Collections;
 import java.util.List;
+import java.util.stream.Stream;
 import javax.net.ssl.SNIServerName;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSession;
@@ -51,6 +54,11 @@ public final class OutboundTls {
         }
         socket.setSSLParameters(parameters);
         socket.startHandshake();
+        List<X509Certificate> trusted = options.tls.load().trusted();
+        if (!trusted.isEmpty()) {
+            Certificate[] chain = socket.getSession().getPeerCertificates();
+            TrustExpiry.check(Stream.of(chain).map(X509Certificate.class::cast).toList(), trusted);
+        }
         return socket;
     }
 

@@ -28,6 +28,7 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedTrustManager;
+import javax.net.ssl.X509TrustManager;
 import javax.security.auth.x500.X500Principal;
 import org.jspecify.annotations.Nullable;
 import registry.common.os.DurableFiles;
@@ -64,12 +65,14 @@ public record TlsFiles(
      * @param authority the trusted CA that issued the local certificate chain, or null if no trusted CA did. If there
      *     are several such CAs, this is the one that expires last. If there is no local certificate, this is the
      *     trusted CA that expires last.
+     * @param trusted all certificates that the context trusts
      */
     public record Loaded(
             SSLContext context,
             @Nullable TlsFile file,
             @Nullable X509Certificate certificate,
-            @Nullable X509Certificate authority) {
+            @Nullable X509Certificate authority,
+            List<X509Certificate> trusted) {
         /**
          * Reloads the files. A certificate that is not yet valid is accepted, because this host's clock may be behind.
          *
@@ -146,7 +149,8 @@ public record TlsFiles(
                 managers.init(store, NO_PASSWORD);
                 keys = managers.getKeyManagers();
             }
-            context.init(keys, trustManagers(trust, authorities), null);
+            TrustManager[] trustManagers = trustManagers(trust, authorities);
+            context.init(keys, trustManagers, null);
             List<X500Principal> issuers = Stream.of(chain)
                     .map(each -> ((X509Certificate) each).getIssuerX500Principal())
                     .toList();
@@ -157,7 +161,8 @@ public record TlsFiles(
                     authorities.stream()
                             .filter(each -> issuers.isEmpty() || issuers.contains(each.getSubjectX500Principal()))
                             .max(Comparator.comparing(X509Certificate::getNotAfter))
-                            .orElse(null));
+                            .orElse(null),
+                    List.of(((X509TrustManager) trustManagers[0]).getAcceptedIssuers()));
         } catch (GeneralSecurityException e) {
             List<TlsFile> files =
                     Stream.of(ca, certificate, key).filter(Objects::nonNull).toList();
