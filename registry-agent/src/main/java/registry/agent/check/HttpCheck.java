@@ -56,7 +56,7 @@ record HttpCheck(String http, String method, Map<String, List<String>> header, S
 
     @Override
     public CheckResult run(Context context) throws InterruptedException {
-        String redactedUrl = GoUrl.withoutPassword(http);
+        String redactedUrl = GoUrl.withoutSecrets(http);
         try {
             OutboundRequest.Response response = sendFollowingRedirects(context);
             String output =
@@ -130,7 +130,10 @@ record HttpCheck(String http, String method, Map<String, List<String>> header, S
         try {
             return from.resolve(location);
         } catch (IllegalArgumentException e) {
-            throw new IOException("failed to parse Location header \"%s\": %s".formatted(location, e.getMessage()), e);
+            throw new IOException(
+                    "failed to parse Location header \"%s\": %s"
+                            .formatted(GoUrl.withoutSecrets(location), e.getMessage()),
+                    e);
         }
     }
 }

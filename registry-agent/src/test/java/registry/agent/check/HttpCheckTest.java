@@ -575,6 +575,15 @@ class HttpCheckTest {
     }
 
     @Test
+    void omitsQueryFromOutput() throws Exception {
+        assertThat(get(base + "/echo?key=secret").output())
+                .startsWith("HTTP GET " + base + "/echo: 200 OK Output: GET /echo?key=secret");
+        assertThat(get("http://127.0.0.1:1/a?key=secret").output()).startsWith("Get \"http://127.0.0.1:1/a\": dial");
+        assertThat(get("http://127.0.0.1:x/a?key=secret").output())
+                .isEqualTo("parse \"http://127.0.0.1:x/a\": invalid host or port");
+    }
+
+    @Test
     void unknownCertificateIsCriticalUnlessSkipped(@TempDir Path dir) throws Exception {
         HttpsServer tls = HttpsServer.create(new InetSocketAddress(LOOPBACK, 0), 0);
         tls.setHttpsConfigurator(new HttpsConfigurator(SelfSignedTls.context(dir)));

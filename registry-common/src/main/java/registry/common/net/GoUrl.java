@@ -56,7 +56,7 @@ public record GoUrl(
     /**
      * Parses a URL or a relative reference.
      *
-     * @throws IllegalArgumentException if the URL is invalid. The message does not contain the password.
+     * @throws IllegalArgumentException if the URL is invalid. The message contains neither the password nor the query.
      */
     public static GoUrl parse(String text) {
         Matcher parts = PARTS.matcher(text);
@@ -88,7 +88,7 @@ public record GoUrl(
     }
 
     private static IllegalArgumentException parseError(String text, String reason) {
-        String quoted = withoutPassword(text).replace("\\", "\\\\").replace("\"", "\\\"");
+        String quoted = withoutSecrets(text).replace("\\", "\\\\").replace("\"", "\\\"");
         return new IllegalArgumentException("parse \"%s\": %s".formatted(quoted, reason));
     }
 
@@ -110,6 +110,13 @@ public record GoUrl(
     /** Returns the URL with its password replaced by {@code ***}, for use in messages. */
     public static String withoutPassword(String url) {
         return PASSWORD.matcher(url).replaceFirst("$1***@");
+    }
+
+    /**
+     * Returns the URL {@linkplain #withoutPassword without its password} and without its query, which may hold a key.
+     */
+    public static String withoutSecrets(String url) {
+        return withoutPassword(url).split("\\?", 2)[0];
     }
 
     /**
