@@ -20,12 +20,15 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.local.FakeServers;
 import registry.agent.token.AgentTokenClient;
 import registry.api.ApiException;
+import registry.api.CatalogDeregistration;
 import registry.api.ErrorTexts;
 import registry.api.HealthCheck;
 import registry.api.NodeService;
 import registry.common.tls.TlsFiles;
 import registry.rpc.ApiResponse;
+import registry.rpc.Credential;
 import registry.rpc.ServerClient;
+import registry.server.catalog.CatalogEndpoint;
 
 class RemoteAliasCheckTest {
     private final FakeServers servers = new FakeServers();
@@ -50,6 +53,21 @@ class RemoteAliasCheckTest {
         } finally {
             job.stop();
         }
+    }
+
+    @Test
+    void nodeWithoutChecksPassesOnlyWhileItExists() throws Exception {
+        ServerClient timingOut = request -> servers.call(request.waiting(0, Duration.ZERO));
+        var context = new Check.Context(Checks.alias("al", "n2", ""), null, Duration.ZERO, 4096, timingOut);
+        var alias = new RemoteAliasCheck();
+        CheckResult missing = CheckResult.critical("Node n2 could not be found");
+        assertThat(alias.run(context)).isEqualTo(missing);
+
+        servers.registerExternally("n2", null);
+        assertThat(alias.run(context)).isEqualTo(CheckResult.passing("No checks found."));
+
+        servers.write(CatalogEndpoint.DEREGISTER, Credential.NONE, new CatalogDeregistration("dc1", "n2", "", ""));
+        assertThat(alias.run(context)).isEqualTo(missing);
     }
 
     @Test
