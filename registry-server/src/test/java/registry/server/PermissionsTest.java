@@ -296,6 +296,15 @@ class PermissionsTest {
         all.add(writes(register, "", json("{%s}", node + web), WEB));
         // The node is external, so an agent's registration takes it over.
         all.add(writes(AgentNodeEndpoint.REGISTER.name(), "", json("{%s}", node + web), NODE, WEB));
+        var asNode = ServerRequest.of(
+                AgentNodeEndpoint.REGISTER, Credential.NONE, "", Map.of(AgentNodeEndpoint.AS_NODE, List.of("")));
+        String webCheck = ",'Checks':[{'CheckID':'web-check','ServiceID':'web'}]";
+        Map.of(
+                        unchanged + webCheck, needs(NODE),
+                        unchanged + webCheck + web, needs(WEB),
+                        node.replace("rack", "row") + webCheck, needs(NODE, WEB))
+                .forEach((body, needs) ->
+                        all.add(writes(asNode.withBody(json("{%s}", body).getBytes(UTF_8)), needs)));
         String singleAndList = ",'Check':{'Name':'a'},'Checks':[{'Name':'b','ServiceID':'web'}]";
         all.add(writes(register, "", json("{%s}", unchanged + singleAndList), NODE, WEB));
 

@@ -126,6 +126,7 @@ final class MaintIT {
         }
         commands.clear();
         for (Node node : cluster.nodes()) {
+            setAgentToken(node, "");
             node.put("/v1/agent/maintenance?enable=false", "");
             for (JsonNode service : node.getJson("/v1/agent/services")) {
                 node.put("/v1/agent/service/deregister/" + service.path("ID").asText(), "");
@@ -202,8 +203,10 @@ final class MaintIT {
     @Test
     void doesNotCountRejectedInstanceButCountsItsNeighbor() throws Exception {
         register(server, "web-2", token);
-        rejectChanges(server);
-        server.put("/v1/agent/check/fail/service:web", "");
+        revokeServiceToken(server, "");
+        server.put("/v1/agent/check/register", """
+                {"Name": "added", "ServiceID": "web", "TTL": "1h", "Status": "passing"}
+                """);
         await().until(() -> server.get("/v1/health/summary").text().contains("registration_failed"));
         assertThat(passing()).contains("s1/web");
 
@@ -415,23 +418,29 @@ final class MaintIT {
                 .has(id));
     }
 
-    /** Freezes the catalog entry of {@code web} on a node, by deleting the token of its registration. */
+    /** Freezes the catalog entry of {@code web} on a node, by invalidating the tokens of the service and the agent. */
     private void rejectChanges(Node node) throws Exception {
         rejectChanges(node, "");
     }
 
     /** Like {@link #rejectChanges(Node)}, but the entry first enters maintenance unless the reason is empty. */
     private void rejectChanges(Node node, String reason) throws Exception {
+        revokeServiceToken(node, reason);
+        setAgentToken(node, "unknown");
+    }
+
+    private void revokeServiceToken(Node node, String reason) throws Exception {
         JsonNode revoked = createToken(WRITE_SERVICE);
         register(node, "web", revoked.path("SecretID").asText());
         if (!reason.isEmpty()) {
             setMaintenance(node, "web", reason);
         }
         server.send("DELETE", "/v1/acl/token/" + revoked.path("AccessorID").asText(), "");
-        // The agent removes checks with its own token, but only after its other writes have succeeded.
-        node.put("/v1/agent/check/register", """
-                {"Name": "unsent", "ServiceID": "web", "TTL": "1h", "Status": "passing"}
-                """);
+    }
+
+    /** Overrides the agent's token. An empty secret restores the configured one. */
+    private static void setAgentToken(Node node, String secret) throws Exception {
+        node.put("/v1/agent/token/agent", Json.write(Map.of("Token", secret)));
     }
 
     private static void setMaintenance(Node node, String id, String reason) throws Exception {

@@ -44,13 +44,13 @@ final class MissingTokenIT {
             client.put("/v1/agent/service/maintenance/Blue?enable=true", "");
             assertThat(awaitStatus(client, "Failed to register service web on c1"))
                     .contains("register the service again");
-            assertThat(server.getJson(PASSING)).hasSize(1);
+            assertThat(server.getJson(PASSING)).isEmpty();
             for (String name : List.of("web", "c1")) {
                 Launcher.Result why = client.cli("why", name, "-token=" + ROOT);
                 assertThat(why.out())
                         .contains("web on c1", "register the service again")
                         .doesNotContain("is healthy");
-                assertThat(why.exit()).isEqualTo(1);
+                assertThat(why.exit()).isIn(1, 2);
             }
 
             registerWithNewToken(client);

@@ -95,12 +95,11 @@ final class DeploymentGuideIT {
             var revoked = server.putJson("/v1/acl/token", "{\"ServiceIdentities\": [{\"ServiceName\": \"web\"}]}");
             register(client, revoked.path("SecretID").asText());
             server.send("DELETE", "/v1/acl/token/" + revoked.path("AccessorID").asText(), "");
-            assertNotRestarted(client, "maintenance is missing in the catalog");
-            // The catalog does not learn that the rejected instance has failed.
+            // The agent reports the maintenance and the failure with its own identity.
+            assertDeploys(client);
             second.isHealthy = false;
-            eventually().until(() -> client.get("/v1/agent/checks").text().contains("critical"));
+            eventually().until(() -> !isPassing(client));
             eventually().until(() -> server.get("/v1/health/summary").text().contains("registration_failed"));
-            assertThat(isPassing(client)).isTrue();
             assertNotRestarted(server, "too few other instances");
 
             site.cluster.node("s2").kill();

@@ -144,17 +144,29 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
     CompletableFuture<ApiResponse> send(CatalogWrite write) {
         return runner.start(() -> switch (write) {
             case CatalogWrite.Register register -> register(register);
+            case CatalogWrite.Report report -> report(report);
             case CatalogWrite.Deregister deregister -> deregister(deregister);
         });
     }
 
     private ApiResponse register(CatalogWrite.Register write) {
-        // The servers copy the tags from the service.
-        List<HealthCheck> checks = write.checks().stream()
-                .map(check -> check.with(c -> c.serviceTags = List.of()))
-                .toList();
+        List<HealthCheck> checks = withoutTags(write.checks());
         var registration = CatalogRegistration.on(write.node(), write.service(), checks, !write.updatesNode());
         return servers.write(AgentNodeEndpoint.REGISTER, new Credential.Token(write.token()), registration);
+    }
+
+    private ApiResponse report(CatalogWrite.Report write) throws InterruptedException {
+        var registration = CatalogRegistration.on(write.node(), null, withoutTags(write.checks()), true);
+        var asNode = Map.of(AgentNodeEndpoint.AS_NODE, List.of(""));
+        return servers.call(ServerRequest.of(AgentNodeEndpoint.REGISTER, Credential.NONE, "", asNode)
+                .withBody(Json.write(registration)));
+    }
+
+    /** Removes the service's tags from checks, because the servers copy them from the service. */
+    private static List<HealthCheck> withoutTags(List<HealthCheck> checks) {
+        return checks.stream()
+                .map(check -> check.with(c -> c.serviceTags = List.of()))
+                .toList();
     }
 
     private ApiResponse deregister(CatalogWrite.Deregister write) {

@@ -46,6 +46,19 @@ sealed interface CatalogWrite {
         }
     }
 
+    /** An update of a service's checks with the agent's token, after the service's own token was denied. */
+    record Report(Node node, List<HealthCheck> checks) implements CatalogWrite {
+        @Override
+        public List<String> checkIds() {
+            return checks.stream().map(HealthCheck::checkId).toList();
+        }
+
+        @Override
+        public boolean changesService() {
+            return false;
+        }
+    }
+
     /**
      * A deregistration with the agent's token, either of a service with its checks or of one check. The other ID is
      * empty.

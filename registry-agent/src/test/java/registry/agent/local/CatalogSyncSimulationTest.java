@@ -401,7 +401,9 @@ class CatalogSyncSimulationTest {
             if (service != null) {
                 versions.put(service.id(), service.port());
             }
-            checks.forEach(check -> versions.put(check.checkId(), Integer.parseInt(check.output())));
+            checks.stream()
+                    .filter(check -> !check.output().equals(CatalogCopy.REPLACED_OUTPUT))
+                    .forEach(check -> versions.put(check.checkId(), Integer.parseInt(check.output())));
             return versions;
         }
 

@@ -121,6 +121,9 @@ public final class FakeServers implements ServerClient {
 
     @Override
     public synchronized ApiResponse call(ServerRequest request) throws InterruptedException {
+        if (request.route() == AgentNodeEndpoint.REGISTER) {
+            return write(request.route(), request.credential(), Json.read(request.body(), CatalogRegistration.class));
+        }
         while (up && request.minIndex() >= index) {
             wait();
         }

@@ -2,7 +2,9 @@ package registry.agent.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.agent.local.LocalFixture.service;
+import static registry.api.CheckStatus.CRITICAL;
 import static registry.api.CheckStatus.PASSING;
+import static registry.api.CheckStatus.WARNING;
 import static registry.common.acl.Authorizer.ALLOW_ALL;
 import static registry.testsupport.Waits.awaitWakeUp;
 
@@ -19,6 +21,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.SingleServer;
 import registry.agent.check.Checks;
+import registry.agent.config.ServiceDefinition;
 import registry.agent.token.AgentTokenClient;
 import registry.api.ApiException;
 import registry.api.HealthCheck;
@@ -29,6 +32,7 @@ import registry.rpc.Credential;
 import registry.rpc.RpcRoute;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import registry.server.ServerRoutes;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.health.HealthEndpoint;
@@ -36,6 +40,7 @@ import registry.server.health.HealthEndpoint;
 /** Tests against a real server that anti-entropy needs node:write, and no other permission. */
 class NodeWriteTokenTest {
     private static final String ROOT = "root";
+    private static final String WEB_RULES = "service \"web\" { policy = \"write\" }";
 
     @TempDir
     private Path dir;
@@ -55,7 +60,7 @@ class NodeWriteTokenTest {
         store = new LocalStore(single.store);
         awaitWakeUp().ignoreException(ApiException.class).until(() -> checks() != null);
         agentToken = single.createToken(ROOT, "agent", "node \"n1\" { policy = \"write\" }");
-        serviceToken = single.createToken(ROOT, "app", "service \"web\" { policy = \"write\" }");
+        serviceToken = single.createToken(ROOT, "app", WEB_RULES);
         startAgent(agentToken);
         awaitWakeUp().until(() -> state.nameProblem().isEmpty());
     }
@@ -108,6 +113,65 @@ class NodeWriteTokenTest {
 
         LocalFixture.await(() -> assertThat(rejections.get(LocalTables.NODE)).contains("node:write"));
         assertThat(state.checks().get("ttl").status()).isEqualTo(HealthCheck.PASSING);
+    }
+
+    @Test
+    void checksAndMaintenanceFollowTheInstanceAfterItsTokenIsDeleted() throws Exception {
+        register("web", "ttl");
+        awaitChecks("ttl passing");
+        deleteServiceToken();
+
+        state.updateTtl(ALLOW_ALL, "ttl", CRITICAL, "");
+        awaitChecks("ttl critical");
+        awaitRejection("web");
+        state.updateTtl(ALLOW_ALL, "ttl", PASSING, "");
+        state.setMaintenance(ALLOW_ALL, "web", true, "");
+        awaitChecks("ttl passing", "_service_maintenance:web critical");
+        state.setMaintenance(ALLOW_ALL, "web", false, "");
+        awaitChecks("ttl passing");
+        awaitRejection("web");
+
+        serviceToken = single.createToken(ROOT, "renewed", WEB_RULES);
+        register("web", "ttl");
+        awaitWakeUp().until(() -> rejections.isEmpty());
+    }
+
+    @Test
+    void deniedTokenNeitherRegistersNorChangesAService() throws Exception {
+        register("tagged", "a");
+        register("moved", "b");
+        awaitChecks("a passing", "b passing");
+        JsonNode registered = read(CatalogEndpoint.NODE_SERVICES, ROOT).path("Services");
+        deleteServiceToken();
+
+        register("new", "c");
+        change(service("tagged", "web", 80, List.of("v2"), false));
+        change(service("moved", "web", 81, List.of(), false));
+        state.updateTtl(ALLOW_ALL, "a", WARNING, "");
+
+        List.of("new", "tagged", "moved").forEach(this::awaitRejection);
+        // The check of the moved instance passes on the agent, but says nothing about the port in the catalog.
+        awaitChecks("a warning", "b critical");
+        assertThat(read(CatalogEndpoint.NODE_SERVICES, ROOT).path("Services")).isEqualTo(registered);
+
+        change(service("moved", "web", 80, List.of(), false));
+        awaitChecks("a warning", "b passing");
+    }
+
+    private void change(ServiceDefinition service) {
+        state.addService(ALLOW_ALL, service.with(serviceToken, List.of(), Weights.DEFAULT), false);
+    }
+
+    private void awaitRejection(String id) {
+        LocalFixture.await(() -> assertThat(rejections.get(id)).contains("register the service again"));
+    }
+
+    private void deleteServiceToken() throws InterruptedException {
+        var self = ServerRequest.of(ServerRoutes.find("GET /v1/acl/token/self"), new Credential.Token(serviceToken));
+        String accessor =
+                Json.tree(single.server.call(self).body()).path("AccessorID").asText();
+        single.server.call(
+                ServerRequest.of(ServerRoutes.find("DELETE /v1/acl/token/"), new Credential.Token(ROOT), accessor));
     }
 
     private void startAgent(String token) {

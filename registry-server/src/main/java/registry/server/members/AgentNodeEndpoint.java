@@ -35,12 +35,19 @@ import registry.server.state.State;
  */
 public record AgentNodeEndpoint(ServerContext server) {
     /**
+     * The parameter of {@link #REGISTER} with which {@code node:write} is enough to write the checks of the node's
+     * services. That permission may also delete them. An agent uses the parameter only after a service's token was
+     * denied, so that the denial is still reported. It has no effect on a request that writes a service or the node.
+     */
+    public static final String AS_NODE = "as-node";
+
+    /**
      * The route by which an agent registers its own node, services and checks. It can
      * {@linkplain CatalogOp.Register#createsAgentNode add a serfHealth check}. The request's name is the digest of the
      * agent's node token. A check includes the time of its last status change if the agent knows that time.
      */
     public static final ServerRoute<AgentNodeEndpoint> REGISTER = ServerRoute.write(
-                    "PUT", "Catalog.Register", AgentNodeEndpoint::register)
+                    "PUT", "Catalog.Register", AgentNodeEndpoint::register, AS_NODE)
             .timedAs("catalog.register");
 
     /** The route by which a leaving agent removes its node, if that is protected and has the {@code id}. */
@@ -108,7 +115,10 @@ public record AgentNodeEndpoint(ServerContext server) {
         var registration = RequestBodyDecoder.readInternal(request.body(), CatalogRegistration.class);
         Optional<Node> predecessor = protectedPredecessor(state, registration, request.name());
         predecessor.ifPresent(node -> requireMayReplace(state, caller, registration, node));
-        if (!caller.isUnrestricted()) {
+        if (request.has(AS_NODE) && registration.service() == null && registration.skipNodeUpdate()) {
+            String node = registration.node();
+            caller.require(Permission.write(Resource.NODE, CatalogTable.storedNodeName(state, node)), node);
+        } else if (!caller.isUnrestricted()) {
             CatalogPermissions.register(state, caller, registration);
         }
         if (registration.skipNodeUpdate() && isOwnedByOtherAgent(state, registration)) {
