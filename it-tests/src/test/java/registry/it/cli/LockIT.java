@@ -157,9 +157,9 @@ final class LockIT {
         await().until(() -> Files.exists(trace()));
         String session = holderSession("li/lost");
         agent.send("PUT", "/v1/session/destroy/" + session, "");
-        assertThat(awaitExit(holder)).as(output()).isZero();
+        assertThat(awaitExit(holder)).as(output()).isEqualTo(2);
         assertThat(Files.readAllLines(trace())).containsExactly("in", "signaled");
-        assertThat(output()).contains("Lock lost, killing child", "Cleanup succeeded");
+        assertThat(output()).contains("Lock lost, killing child");
         assertNoKeysRemain("li/lost");
     }
 
@@ -181,7 +181,7 @@ final class LockIT {
 
         agent.send("PUT", "/v1/session/destroy/" + holderSession("li/grace"), "");
 
-        assertThat(awaitExit(holder)).as(output()).isZero();
+        assertThat(awaitExit(holder)).as(output()).isEqualTo(2);
         assertThat(Files.readAllLines(trace())).containsExactly("in", "saved");
         long startedLate = Long.parseLong(Files.readString(pid).strip());
         await().until(() -> ProcessHandle.of(startedLate).isEmpty());
@@ -245,7 +245,7 @@ final class LockIT {
             List<ProcessHandle> descendants = holder.descendants().toList();
             frozen.signal("STOP");
             await().until(() -> descendants.stream().noneMatch(ProcessHandle::isAlive));
-            assertThat(awaitExit(holder)).isZero();
+            assertThat(awaitExit(holder)).isEqualTo(2);
             assertThat(output()).contains("was not renewed for 9 s");
         }
     }

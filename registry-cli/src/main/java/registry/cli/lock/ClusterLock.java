@@ -20,8 +20,8 @@ interface ClusterLock {
      */
     void awaitLoss() throws InterruptedException;
 
-    /** Releases the lock. May be called even if the lock is not held. */
-    void release();
+    /** Releases the lock, and returns whether it was still held. */
+    boolean release();
 
     /** Deletes the lock key from the KV store. Returns false if another client still uses the lock. */
     boolean cleanUp();

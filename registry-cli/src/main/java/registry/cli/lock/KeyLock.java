@@ -52,8 +52,8 @@ record KeyLock(LockSession session, String path) implements ClusterLock {
     }
 
     @Override
-    public void release() {
-        session.write(path, new UrlQuery().add("release", session.id()).add("flags", FLAGS), new byte[0]);
+    public boolean release() {
+        return session.write(path, new UrlQuery().add("release", session.id()).add("flags", FLAGS), new byte[0]);
     }
 
     @Override

@@ -26,7 +26,7 @@ import registry.server.rpc.FieldLimits;
 
 /**
  * The {@code registry lock} command, which runs a child process while holding a lock. The behavior follows Consul
- * 1.9.8.
+ * 1.9.8, except that the loss of the lock is an error.
  */
 public final class LockCommand {
     /** The name of the lock key under the prefix. */
@@ -73,7 +73,7 @@ public final class LockCommand {
 
     private void run(Flags flags, AgentConnection agent) throws InterruptedException {
         int holders = flags.number("n", 1, 1);
-        int retries = flags.number("monitor-retry", 0, 3);
+        int retries = flags.number("monitor-retry", 0, LockSession.DEFAULT_RETRIES);
         Duration timeout = flags.duration(flags.isGiven("timeout") ? "timeout" : "try", "0s");
         String prefix = KvCommands.key(flags.arguments().getFirst());
         String keyPrefix = KvCommands.requireNormalized(KvCommands.withTrailingSlash(prefix));
@@ -97,14 +97,31 @@ public final class LockCommand {
             session.renewIfLate();
             int status = runChild(lock, session, child);
             shutdown.beginCleanup();
-            if (reason.get() != StopReason.RENEWAL_OVERDUE) {
-                lock.release();
-                printVerbose(lock.cleanUp() ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
-            }
+            release(lock);
             if (status != 0 && flags.isOn("child-exit-code")) {
                 throw CommandException.silentExit(status);
             }
         }
+    }
+
+    /**
+     * Releases the lock and removes its keys.
+     *
+     * @throws CommandException with code 2 if the lock was lost, because the child may not have finished under it
+     */
+    private void release(ClusterLock lock) {
+        StopReason loss = reason.get();
+        if (loss != null) {
+            if (loss == StopReason.LOCK_LOST) {
+                cleanUpQuietly(lock);
+            }
+            throw CommandException.silentExit(CHILD_FAILED);
+        }
+        if (!lock.release()) {
+            cleanUpQuietly(lock);
+            throw new CommandException("Lock lost before the child exited", CHILD_FAILED);
+        }
+        printVerbose(lock.cleanUp() ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
     }
 
     /**
@@ -170,13 +187,13 @@ public final class LockCommand {
         }
     }
 
-    /** Removes the keys written during a failed acquisition, because they would otherwise outlive the session. */
+    /** Removes the keys after a failed acquisition or a loss, because they would otherwise outlive the session. */
     private static void cleanUpQuietly(ClusterLock lock) {
         try {
             lock.release();
             lock.cleanUp();
         } catch (CommandException e) {
-            // Ignore the cleanup failure. The caller reports why the acquisition failed.
+            // Ignore the cleanup failure. The caller reports the original one.
         }
     }
 

@@ -48,6 +48,9 @@ final class LockSession implements AutoCloseable {
 
     private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
+    /** The number of retries of a failed read that lasts until {@link #RENEWAL_TIMEOUT}. */
+    static final int DEFAULT_RETRIES = Math.toIntExact(RENEWAL_TIMEOUT.dividedBy(RETRY_DELAY));
+
     private final AgentConnection agent;
     private final String id;
     private final long retries;

@@ -128,13 +128,15 @@ record SemaphoreLock(LockSession session, String prefix, int limit) implements C
     }
 
     @Override
-    public void release() {
+    public boolean release() {
         try {
-            boolean listed = true;
-            while (listed) {
+            while (true) {
                 View view = view(0);
                 var holders = new TreeSet<>(view.holders());
-                listed = holders.remove(session.id()) && !write(holders, view.lockIndex());
+                boolean isHeld = holders.remove(session.id());
+                if (!isHeld || write(holders, view.lockIndex())) {
+                    return isHeld;
+                }
             }
         } finally {
             session.delete(contenderPath(), new UrlQuery());

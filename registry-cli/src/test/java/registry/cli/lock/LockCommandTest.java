@@ -24,7 +24,9 @@ class LockCommandTest {
         public void awaitLoss() {}
 
         @Override
-        public void release() {}
+        public boolean release() {
+            return true;
+        }
 
         @Override
         public boolean cleanUp() {
