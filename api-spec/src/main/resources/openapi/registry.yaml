@@ -867,6 +867,13 @@ paths:
           allowEmptyValue: true
           description: With `recurse` or `keys`, returns only keys that are locked by a session. Not in Consul.
           schema: {type: string}
+        - name: complete
+          in: query
+          allowEmptyValue: true
+          description: >-
+            With `recurse` or `keys`, denies the request unless the token may read every possible key under the prefix.
+            Not in Consul.
+          schema: {type: string}
         - $ref: '#/components/parameters/keys'
         - $ref: '#/components/parameters/separator'
         - $ref: '#/components/parameters/raw'

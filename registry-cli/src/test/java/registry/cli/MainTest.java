@@ -151,6 +151,7 @@ class MainTest {
                 .contains("\"x\\u001b]0;T\\u0007\\u009b31m\\u202ey\"");
         // "kv export" escapes the control characters instead of replacing them, so that "kv
         // import" restores the original key.
+        line.on("GET /v1/kv/?complete=&recurse=", 200, "[{\"Key\": \"%s\"}]".formatted(name));
         assertThat(line.run("kv", "export", "").out()).contains("\"x\\u001B]0;T\\u0007\\u009b31m\\u202ey\"");
     }
 

@@ -280,7 +280,7 @@ class OutputTest {
     }
 
     private void serveKey() {
-        for (String path : List.of("kv/?recurse=", "kv/k", "kv/k?recurse=", "agent/monitor?loglevel=INFO")) {
+        for (String path : List.of("kv/?complete=&recurse=", "kv/k", "kv/k?recurse=", "agent/monitor?loglevel=INFO")) {
             line.on("GET /v1/" + path, 200, "[{\"Key\": \"k\", \"Value\": \"dg==\"}]");
         }
     }

@@ -62,6 +62,7 @@ public final class AgentConnection implements AutoCloseable {
     private @Nullable RegistryClient client;
     private boolean isAnonymous;
     private boolean omitsToken;
+    private boolean usesExactPaths;
 
     /** Creates a connection. It reads no files and sends no requests until it is first used. */
     public AgentConnection(Flags flags, Terminal terminal) {
@@ -86,6 +87,11 @@ public final class AgentConnection implements AutoCloseable {
         omitsToken = true;
     }
 
+    /** Makes the agent accept paths that are not normalized. Call this before the first request. */
+    public void useExactPaths() {
+        usesExactPaths = true;
+    }
+
     private RegistryClient connect() {
         for (String option : List.of("namespace", "partition")) {
             String variable = "CONSUL_" + option.toUpperCase(Locale.ROOT);
@@ -99,6 +105,9 @@ public final class AgentConnection implements AutoCloseable {
         String token = omitsToken ? "" : token();
         if (!token.isEmpty()) {
             headers.put("X-Consul-Token", token);
+        }
+        if (usesExactPaths) {
+            headers.put("X-Registry-Path", "exact");
         }
         String credentials = terminal.variable("CONSUL_HTTP_AUTH");
         if (!credentials.isEmpty()) {

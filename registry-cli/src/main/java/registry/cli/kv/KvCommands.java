@@ -10,12 +10,14 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
+import java.math.BigInteger;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
@@ -37,6 +39,7 @@ import registry.common.client.UrlQuery;
 
 /** The {@code registry kv} subcommands. */
 public final class KvCommands {
+    private static final String KV_PATH = "/v1/kv/";
     private static final String READ_FAILED = "Error querying Consul agent";
 
     /** The condition of {@code kv put}. */
@@ -81,12 +84,17 @@ public final class KvCommands {
                 .addIf(recurse && !keys, "recurse", "");
         if (recurse && !keys && !flags.isJson()) {
             var delimiter = new AtomicReference<>("");
-            forEachEntry(agent, key, pair -> {
-                boolean isDetailed = flags.isOn("detailed");
-                terminal.out().print(delimiter.getAndSet(isDetailed ? "\n" : ""));
-                String label = isDetailed ? details(pair) : pair.key() + ":";
-                printLabeled(label, pair, flags, terminal);
-            });
+            Response response = streamEntries(
+                    agent,
+                    key,
+                    /* complete= */ false,
+                    pair -> {
+                        boolean isDetailed = flags.isOn("detailed");
+                        terminal.out().print(delimiter.getAndSet(isDetailed ? "\n" : ""));
+                        String label = isDetailed ? details(pair) : pair.key() + ":";
+                        printLabeled(label, pair, flags, terminal);
+                    });
+            requireEntries(agent, response);
             return;
         }
         JsonNode found = find(agent, key, urlQuery);
@@ -222,20 +230,30 @@ public final class KvCommands {
         terminal.println((recurse ? "Success! Deleted keys with prefix: " : "Success! Deleted key: ") + key);
     }
 
+    /** Prints the keys that the token may read, and fails unless it may read the whole prefix. */
     public static void export(Flags flags, Terminal terminal, AgentConnection agent) {
         PrintStream out = terminal.out();
         var count = new AtomicLong();
+        Consumer<KvPair> printer = pair -> {
+            out.print(count.getAndIncrement() == 0 ? "[\n" : ",\n");
+            out.print("\t{\n\t\t\"key\": %s,\n\t\t\"flags\": %s,\n\t\t\"value\": \""
+                    .formatted(
+                            Terminal.escaped(new TextNode(pair.key()).toString()),
+                            Long.toUnsignedString(pair.flags())));
+            out.print(Base64.getEncoder().encodeToString(value(pair)) + "\"\n\t}");
+        };
+        String prefix = key(flags.argument());
+        Response whole;
         try (var _ = Progress.startIfOutputRedirected(terminal, () -> "Exported " + count + " keys")) {
-            forEachEntry(agent, key(flags.argument()), pair -> {
-                out.print(count.getAndIncrement() == 0 ? "[\n" : ",\n");
-                out.print("\t{\n\t\t\"key\": %s,\n\t\t\"flags\": %s,\n\t\t\"value\": \""
-                        .formatted(
-                                Terminal.escaped(new TextNode(pair.key()).toString()),
-                                Long.toUnsignedString(pair.flags())));
-                out.print(Base64.getEncoder().encodeToString(value(pair)) + "\"\n\t}");
-            });
+            whole = streamEntries(agent, prefix, /* complete= */ true, printer);
+            requireEntries(
+                    agent,
+                    whole.status() == 403 ? streamEntries(agent, prefix, /* complete= */ false, printer) : whole);
         }
         terminal.println(count.get() == 0 ? "[]" : "\n]");
+        if (whole.status() == 403) {
+            agent.requireOk("Error! The export omits the keys that the token may not read", whole);
+        }
     }
 
     public static void importEntries(Flags flags, Terminal terminal, AgentConnection agent) throws IOException {
@@ -282,13 +300,12 @@ public final class KvCommands {
         var imported = new AtomicLong();
         try (var _ =
                 Progress.startIfOutputRedirected(terminal, () -> "Imported " + imported + " of " + total + " keys")) {
-            String prefix = withTrailingSlash(key(flags.get("prefix")));
+            String prefix = requireNormalized(withTrailingSlash(key(flags.get("prefix"))));
             try (InputStream in = source.open()) {
-                KvImportReader.read(in, prefix, entry -> {
-                    requireNormalized(entry.key());
-                    total.incrementAndGet();
-                });
+                KvImportReader.read(in, prefix, _ -> total.incrementAndGet());
             }
+            // An export can contain any key, such as "/a" or "a//b".
+            agent.useExactPaths();
             try (InputStream in = source.open()) {
                 KvImportReader.read(in, prefix, entry -> {
                     importEntry(terminal, agent, entry);
@@ -299,19 +316,35 @@ public final class KvCommands {
     }
 
     private static void importEntry(Terminal terminal, AgentConnection agent, KvImportReader.Entry entry) {
-        var urlQuery = new UrlQuery().addIf(entry.flags() != 0, "flags", Long.toUnsignedString(entry.flags()));
+        String flags = Long.toUnsignedString(entry.flags());
         String errorPrefix = "Error! Failed writing data for key " + entry.key();
-        agent.call(errorPrefix, "PUT", path(entry.key()), urlQuery, entry.value());
+        if (entry.key().contains("\0")) {
+            // No path may contain this character, but a transaction can write such a key.
+            var set = Map.of("Verb", "set", "Key", entry.key(), "Flags", new BigInteger(flags), "Value", entry.value());
+            agent.putJson(errorPrefix, "/v1/txn", List.of(Map.of("KV", set)));
+        } else {
+            var urlQuery = new UrlQuery().addIf(entry.flags() != 0, "flags", flags);
+            agent.call(errorPrefix, "PUT", UrlQuery.path(KV_PATH, entry.key()), urlQuery, entry.value());
+        }
         terminal.println("Imported: " + entry.key());
     }
 
-    /** Streams the entries under a prefix one at a time, because the whole response may not fit in memory. */
-    private static void forEachEntry(AgentConnection agent, String prefix, Consumer<KvPair> pairs) {
-        Response response = agent.download(
+    /**
+     * Streams the entries under a prefix one at a time, because the whole response may not fit in memory.
+     *
+     * @param complete whether the servers deny the request, instead of omitting keys that the token may not read
+     */
+    private static Response streamEntries(
+            AgentConnection agent, String prefix, boolean complete, Consumer<KvPair> pairs) {
+        return agent.download(
                 READ_FAILED,
                 path(prefix),
-                new UrlQuery().add("recurse", ""),
+                new UrlQuery().add("recurse", "").addIf(complete, "complete", ""),
                 new JsonArraySplitter(json -> pairs.accept(decode(json, KvPair.class))));
+    }
+
+    /** Fails unless a response has entries, or reports that there are none. */
+    private static void requireEntries(AgentConnection agent, Response response) {
         if (response.status() != 404) {
             agent.requireOk(READ_FAILED, response);
         }
@@ -337,7 +370,7 @@ public final class KvCommands {
 
     /** Returns the API path of a {@linkplain #requireNormalized normalized} key. */
     public static String path(String key) {
-        return UrlQuery.path("/v1/kv/", requireNormalized(key));
+        return UrlQuery.path(KV_PATH, requireNormalized(key));
     }
 
     /**

@@ -68,7 +68,7 @@ final class KvImportReader {
             throw mismatch(location, entry, "an object such as " + EXAMPLE);
         }
         JsonNode name = field(entry, "key");
-        String key = name.isTextual() ? prefix + KvCommands.key(name.asText()) : "";
+        String key = name.isTextual() ? prefix + name.asText() : "";
         if (key.isEmpty()) {
             throw mismatch(location + ": key", name, "a non-empty string");
         }

@@ -39,8 +39,7 @@ class KvImportTest {
                     [VALID,"b"]                            | entry 2 on line 1 is "b"
                     [VALID,null]                           | entry 2 on line 1 is missing
                     [VALID,{"b":"bmV3"}]                   | entry 2 on line 1: key is missing
-                    [VALID,{"key":"/"}]                    | key is "/"
-                    [VALID,{"key":"b//c"}]                 | The normalized key is "b/c"
+                    [VALID,{"key":""}]                     | key is ""
                     [VALID,{"key":5}]                      | key is 5
                     [VALID,{"key":"b","value":{"port":1}}] | (key "b"): value is a JSON object
                     [VALID,{"key":"b","value":8080}]       | (key "b"): value is a JSON number
@@ -64,7 +63,7 @@ class KvImportTest {
             strings = {
                 "[{\"key\":\"a\",\"flags\":null,\"value\":\"bmV3\"}]",
                 "[{\"LockIndex\":0,\"Key\":\"a\",\"Flags\":0,\"Value\":\"bmV3\"}]",
-                "[{\"key\":\"b\",\"KEY\":\"/a\",\"value\":\"bm\\r\\nV3\\n\"}]\n"
+                "[{\"key\":\"b\",\"KEY\":\"a\",\"value\":\"bm\\r\\nV3\\n\"}]\n"
             })
     void importsWhatConsulAccepts(String input) {
         assertThat(line.runWith(input, "kv", "import", "-").err()).isEmpty();

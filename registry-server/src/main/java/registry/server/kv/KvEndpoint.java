@@ -48,6 +48,7 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
                     "seperator",
                     "recurse",
                     "locked",
+                    "complete",
                     "raw")
             .with(RouteFlag.NAMESPACED)
             .with(new GetOptions());
@@ -154,14 +155,19 @@ public record KvEndpoint(Proposer proposer, boolean keyListPolicy) {
 
     /**
      * Authorizes a read. A single key requires {@code key:read} whether or not it exists. A prefix query instead omits
-     * the keys that the caller may not read. If {@code keyListPolicy} is set, a prefix query also requires
-     * {@code key:list} on the prefix.
+     * the keys that the caller may not read, unless {@code complete} requires {@code key:read} on the whole prefix. If
+     * {@code keyListPolicy} is set, a prefix query also requires {@code key:list} on the prefix.
      */
     void check(State state, Authorizer caller, ServerRequest request) {
         if (!isPrefixQuery(request)) {
             caller.require(Permission.read(Resource.KEY, request.name()));
-        } else if (keyListPolicy) {
+            return;
+        }
+        if (keyListPolicy) {
             caller.require(new Permission(Resource.KEY, AccessLevel.LIST, request.name()));
+        }
+        if (request.has("complete")) {
+            caller.requirePrefix(Permission.read(Resource.KEY, request.name()));
         }
     }
 
