@@ -9,6 +9,12 @@ retry_join = [
   "registry-server-2.registry-server",
 ]
 
+# The tokens are in the Secret.
+acl {
+  enabled        = true
+  default_policy = "deny"
+}
+
 ui_config {
   enabled = true
 }

@@ -44,6 +44,19 @@ spec:
       containers:
         - name: registry
           image: registry-agent
+          # Without a management token, the first pod that calls the ACL bootstrap would get all permissions.
+          command:
+            - tini
+            - --
+            - sh
+            - -c
+            - |
+              if ! grep -Eqs '^[^#]*initial_management"? *[=:] *"[^"]' /consul/config/*.hcl /consul/config/*.json; then
+                echo 'The Secret registry-server has no management token. Add a file that sets acl.tokens.initial_management.' >&2
+                exit 1
+              fi
+              exec docker-entrypoint.sh "$@"
+            - sh
           args: [agent, -node=$(POD_NAME), -advertise=$(POD_IP)]
           env:
             - name: POD_NAME

@@ -6,11 +6,10 @@
 Installs the servers in a new namespace, runs the named scenarios or else all of SCENARIOS, and deletes the namespace.
 A scenario works after any other one. The test needs no access to the nodes, because its clients run in pods.
 """
-import base64
 import json
 import os
 import re
-import secrets
+import shlex
 import shutil
 import signal
 import subprocess
@@ -27,11 +26,9 @@ ANY_SERVER = "http://registry-any.registry.svc:8500"
 SERVERS = "--selector=app.kubernetes.io/component=server"
 # Longer than the five minutes for which `registry status` reports repeated elections.
 TIMEOUT_SECONDS = 360
-# The management token. It is sent with every request, and ignored until ACLs are enabled.
-TOKEN = secrets.token_hex(16)
-# Writes five keys per second, and logs those that were acknowledged.
+# Writes five keys per second, and logs those that were acknowledged. Makes curl send the pod's token by default.
 WRITER = f"""
-echo 'header = "X-Consul-Token: {TOKEN}"' >/tmp/.curlrc
+echo "header = \\"X-Consul-Token: $CONSUL_HTTP_TOKEN\\"" >/tmp/.curlrc
 while sleep 0.2; do
     key=load/$((number += 1))
     if [ "$(curl -fs -m 2 -X PUT {API}/v1/kv/$key)" = true ]; then echo $key; fi
@@ -75,16 +72,25 @@ def in_client(script):
     return kubectl("exec", "client", "--", "bash", "-ec", script)
 
 
+def as_application(block: str, replacements: dict[str, str] | None = None) -> str:
+    """Runs a block of the guide in the client's pod, where it must send the token itself."""
+    return in_client("unset CURL_HOME\n" + guide.block(block, replacements))
+
+
+def anonymous_write_status() -> str:
+    return in_client(f"curl -q -s -m 5 -o /dev/null -w '%{{http_code}}' -X PUT {API}/v1/kv/anonymous")
+
+
 def get(path, base=API):
     return json.loads(in_client(f"curl -fsS -m 5 '{base}/v1/{path}'"))
 
 
 def registry(*arguments, **options):
-    return kubectl("exec", server(0), "--", "env", f"CONSUL_HTTP_TOKEN={TOKEN}", "registry", *arguments, **options)
+    return guide.shell(shlex.join(["registry", *arguments]), **options)
 
 
 class Guide:
-    """The shell blocks of the guide. A block is selected by a text that only this block contains."""
+    """The shell blocks of the guide. A block is selected by its whole text, or by a text that only it contains."""
 
     def __init__(self):
         page = (ROOT / "docs/guides/kubernetes.md").read_text()
@@ -92,17 +98,21 @@ class Guide:
         self.unused = set(self.blocks)
 
     def block(self, text, replacements=None):
-        matches = [block for block in self.blocks if text in block]
+        matches = [text] if text in self.blocks else [block for block in self.blocks if text in block]
         if len(matches) != 1:
             sys.exit(f"expected one shell block with {text!r} in the guide, but found {len(matches)}")
         script = matches[0]
         self.unused.discard(script)
         for old, new in (replacements or {}).items():
             script = script.replace(old, new)
-        return script.replace("-- registry", f"-- env CONSUL_HTTP_TOKEN={TOKEN} registry")
+        return script
 
     def run(self, text, replacements=None):
-        return run("sh", "-ec", self.block(text, replacements))
+        return self.shell(self.block(text, replacements))
+
+    def shell(self, script: str, exit_codes: tuple[int, ...] = (0,)) -> str:
+        """Runs a script in a shell that has the guide's token and its function `registry`."""
+        return run("sh", "-ec", self.block("registry() {") + script, exit_codes=exit_codes)
 
 
 guide = Guide()
@@ -127,10 +137,6 @@ def is_ready(pod):
 
 def replicas():
     return int(kubectl("get", "statefulset/registry-server", "--output=jsonpath={.spec.replicas}"))
-
-
-def has_acls():
-    return "acl.hcl" in kubectl("get", "secret/registry-server", "--output=jsonpath={.data}")
 
 
 def peers():
@@ -187,14 +193,25 @@ def edit(file, pattern, replacement):
 
 def apply():
     """Applies the manifests, and waits for the rollout."""
-    guide.run("rollout status")
+    guide.run("apply --kustomize deploy/kubernetes\nkubectl --namespace registry rollout status")
+
+
+def remove_tokens() -> None:
+    patch = {"data": {"management-token.hcl": None, "dns-token.hcl": None}}
+    kubectl("patch", "secret/registry-server", f"--patch={json.dumps(patch)}")
+
+
+def add_management_token() -> None:
+    guide.run("stringData:\n  management-token.hcl")
 
 
 def start_pod(name, image, script, **spec):
     security = {"runAsNonRoot": True, "runAsUser": 100, "allowPrivilegeEscalation": False,
                 "capabilities": {"drop": ["ALL"]}, "seccompProfile": {"type": "RuntimeDefault"}}
+    environment = [{"name": "CURL_HOME", "value": "/tmp"},
+                   {"name": "CONSUL_HTTP_TOKEN", "value": guide.shell('printf %s "$CONSUL_HTTP_TOKEN"')}]
     spec["containers"] = [{"name": name, "image": image, "command": ["tini", "--", "bash", "-c", script],
-                           "env": [{"name": "CURL_HOME", "value": "/tmp"}], "securityContext": security}]
+                           "env": environment, "securityContext": security}]
     spec["restartPolicy"] = "Never"
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}
     kubectl("create", "--filename=-", stdin=json.dumps(pod))
@@ -240,12 +257,11 @@ def delete_volumes(names):
 
 
 def readmit(names):
-    """Waits until all servers are voters again. With ACLs, then readmits those that have lost their volumes."""
+    """Waits until all servers are voters again, and then readmits those that have lost their volumes."""
     eventually(check_servers)
-    if has_acls():
-        for name in names:
-            await_status(f"another installation. Only if you reinstalled that host, run: registry force-leave {name}")
-            guide.run("force-leave registry-server-2", {server(2): name})
+    for name in names:
+        await_status(f"another installation. Only if you reinstalled that host, run: registry force-leave {name}")
+        guide.run("force-leave registry-server-2", {server(2): name})
 
 
 def check_web_ui():
@@ -260,17 +276,23 @@ def check_web_ui():
 
 
 def install(image):
-    """Installs the servers with a mistake in their configuration, and corrects it."""
+    """Installs the servers without a management token and with a mistake in their configuration, and corrects both."""
     kubectl("label", "namespace/registry", "pod-security.kubernetes.io/enforce=restricted")
-    guide.run("create secret", {"kubectl create namespace registry\n": ""})
+    guide.run("kind: Secret", {"kubectl create namespace registry\n": ""})
+    require(re.fullmatch(r"[0-9a-f]{32}\n", guide.shell('echo "$CONSUL_HTTP_TOKEN"')), "the Secret has no token")
+    remove_tokens()
     name, _, tag = image.rpartition(":")
     edit("kustomization.yaml", r"newName: .*\n( *)newTag: .*", rf"newName: {name}\n\1newTag: '{tag}'")
     edit("server.hcl", "client_addr", "client_adr")
     kubectl("apply", "--kustomize", str(MANIFESTS))
+    eventually(lambda: require("no management token" in guide.run("get pods"), "the log does not name the token"))
+    add_management_token()
+    guide.run("delete pod --selector")
     eventually(lambda: require("client_adr" in guide.run("get pods"), "the log does not show the mistake"))
     edit("server.hcl", "client_adr", "client_addr")
     guide.run("delete pod --selector")
     apply()
+    guide.run("builtin/dns")
 
     start_pod("client", image, WRITER)
     dns = kubectl("get", "service/registry-any", "--output=jsonpath={.spec.clusterIP}")
@@ -278,11 +300,13 @@ def install(image):
               dnsConfig={"nameservers": [dns], "options": [{"name": "timeout", "value": "1"}]})
     eventually(check_servers)
     check_web_ui()
-    eventually(lambda: in_client(guide.block("/v1/catalog/register")))
+    eventually(lambda: as_application("/v1/catalog/register"))
+    eventually(lambda: require(anonymous_write_status() == "403", "a write without a token is not denied"))
 
 
 def agent_registration():
-    in_client(guide.block("/v1/agent/service/register"))
+    # After a restart, the cluster's DNS can still return the server's old address.
+    eventually(lambda: as_application("/v1/agent/service/register"))
     eventually(lambda: require(resolve("web.service.consul.") == {"10.1.1.3"}, "web is not passing"))
     in_client(f"curl -fsS -X PUT http://{server(0)}.registry-server:8500/v1/agent/service/deregister/web")
     eventually(lambda: require(not get("catalog/service/web"), "web is still registered"))
@@ -316,10 +340,10 @@ def all_pods_deleted():
 
 def rolling_restart():
     """The sessions that the guide recommends must survive, whichever server has created them."""
-    sessions = {json.loads(in_client(guide.block("/v1/session/create", {API: f"http://{address}:8500"})))["ID"]
+    sessions = {json.loads(as_application("/v1/session/create", {API: f"http://{address}:8500"}))["ID"]
                 for address in check_servers()}
     old_pods = pods()
-    guide.run("rollout restart")
+    guide.run("kubectl --namespace registry rollout restart statefulset/registry-server\n")
     await_replacement(old_pods)
     eventually(check_servers)
     require(sessions <= {session["ID"] for session in eventually(lambda: get("session/list"))}, "sessions were lost")
@@ -391,17 +415,22 @@ def lost_quorum():
 
 
 def enable_acls():
-    """The probes must pass without a token. The scenarios that follow run with ACLs."""
-    config = f"""acl {{
-      enabled = true
-      default_policy = "deny"
-      tokens {{ initial_management = "{TOKEN}" dns = "{TOKEN}" }}
-    }}"""
-    patch = {"data": {"acl.hcl": base64.b64encode(config.encode()).decode()}}
-    kubectl("patch", "secret/registry-server", f"--patch={json.dumps(patch)}")
-    old_pods = pods()
-    guide.run("rollout restart")
-    await_replacement(old_pods)
+    """Turns ACLs off, and upgrades through warn mode. A client without a token must work until the last step."""
+    edit("server.hcl", r"enabled        = true", "enabled        = false")
+    apply()
+    remove_tokens()
+
+    add_management_token()
+    edit("server.hcl", r"enabled        = false", "enabled        = true")
+    edit("server.hcl", '"deny"', '"warn"')
+    apply()
+    guide.run("builtin/dns")
+    eventually(lambda: require(anonymous_write_status() == "200", "warn mode denies a write without a token"))
+    require('key "anonymous"' in guide.run("acl denials"), "the write without a token was not recorded")
+
+    edit("server.hcl", '"warn"', '"deny"')
+    apply()
+    eventually(lambda: require(anonymous_write_status() == "403", "a write without a token is not denied"))
 
 
 def scale_up():
@@ -424,7 +453,7 @@ def scale_down():
 
 
 SCENARIOS = [agent_registration, new_address, all_pods_deleted, rolling_restart, unreachable_server, lost_volume,
-             lost_quorum, enable_acls, lost_volume, scale_up, lost_quorum, scale_down]
+             lost_quorum, enable_acls, scale_up, lost_quorum, scale_down]
 
 
 def step(action, *arguments):
