@@ -443,11 +443,14 @@ public final class ConfigLoader {
 
         for (BoundService each : binder.services(settings)) {
             allServices.add(each);
-            add(services, "service", each.service().definition().id(), each.service());
+            String id = each.service().definition().id();
+            add(services, id, "service", id, each.service());
         }
         for (Bound<CheckDefinition> bound : binder.checks(settings)) {
             CheckDefinition check = bound.definition();
-            add(checks, "check", check.id().isEmpty() ? check.name() : check.id(), bound);
+            String id = check.id().isEmpty() ? check.name() : check.id();
+            // Checks of different services do not replace each other. The agent renames one of them.
+            add(checks, check.serviceId() + '\0' + id, "check", id, bound);
         }
         watches.addAll(binder.watches(tree, invalidWatches.keySet()));
         tree.remove(DEFINITIONS);
@@ -485,9 +488,9 @@ public final class ConfigLoader {
         }
     }
 
-    /** Adds a definition, and warns if it replaces a different one with the same ID. */
-    private <T> void add(Map<String, Bound<T>> definitions, String kind, String id, Bound<T> next) {
-        @Nullable Bound<T> previous = definitions.put(id.toLowerCase(Locale.ROOT), next);
+    /** Adds a definition, and warns if it replaces a different one with the same key. */
+    private <T> void add(Map<String, Bound<T>> definitions, String key, String kind, String id, Bound<T> next) {
+        @Nullable Bound<T> previous = definitions.put(key.toLowerCase(Locale.ROOT), next);
         if (previous != null && !previous.definition().equals(next.definition())) {
             boolean hadChecks = previous.definition() instanceof ServiceDefinition service
                     && !service.checks().isEmpty();
