@@ -158,6 +158,18 @@ class NodeWriteTokenTest {
         awaitChecks("a warning", "b passing");
     }
 
+    @Test
+    void instanceBecomesCriticalIfItsDeniedSuccessorHasNoChecks() throws Exception {
+        register("moved", "b");
+        awaitChecks("b passing");
+        deleteServiceToken();
+
+        ServiceDefinition successor = service("moved", "web", 81, List.of(), false);
+        state.addService(ALLOW_ALL, successor.with(serviceToken, List.of(), Weights.DEFAULT), true);
+
+        awaitChecks("b critical");
+    }
+
     private void change(ServiceDefinition service) {
         state.addService(ALLOW_ALL, service.with(serviceToken, List.of(), Weights.DEFAULT), false);
     }
