@@ -67,6 +67,7 @@ jobs:
             target/fuzz/*Fuzzer/log
             target/fuzz/*Fuzzer/*-*
             it-tests/target/mix-logs
+            it-tests/target/history-logs
             it-tests/interop/target/run.*/*.log
 
   images:
