@@ -1,5 +1,6 @@
 package registry.agent.datadir;
 
+import java.nio.file.AccessDeniedException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
@@ -263,11 +264,22 @@ public final class ConsulMigration {
         return read;
     }
 
-    /** Returns false if Consul's state cannot be read. */
+    /**
+     * Returns false if Consul's state cannot be opened, which {@code validate -from-consul} predicts. Any other failure
+     * is thrown, so that the next start repeats the import.
+     */
     private boolean importState(AgentConfig config, Server server) throws IOException {
+        ConsulState state;
+        try {
+            state = ConsulState.open(dataDir);
+        } catch (AccessDeniedException e) {
+            throw importFailed(e);
+        } catch (IOException e) {
+            log.error("failed to import Consul state: path={} error=\"{}\"", dataDir, DurableFiles.explain(e));
+            return false;
+        }
         ConsulState.Imported imported;
         try {
-            ConsulState state = ConsulState.open(dataDir);
             List<String> servers = state.meta().servers();
             if (servers.size() > 1) {
                 log.warn(
@@ -278,8 +290,7 @@ public final class ConsulMigration {
             }
             imported = state.convert(config.node().datacenter());
         } catch (IOException e) {
-            log.error("failed to import Consul state: path={} error=\"{}\"", dataDir, DurableFiles.explain(e));
-            return false;
+            throw importFailed(e);
         }
         Path archive = dataDir.resolve("consul-import.snap");
         try (var out = new BufferedOutputStream(PrivateFiles.create(archive))) {
@@ -293,6 +304,14 @@ public final class ConsulMigration {
         imported.report().summary().lines().forEach(log::info);
         imported.report().warnings().forEach(log::warn);
         return true;
+    }
+
+    private IOException importFailed(IOException cause) {
+        return new IOException(
+                ("failed to import Consul state from \"%s\": %s; to start without that state, "
+                                + "move %s out of the data directory")
+                        .formatted(dataDir, DurableFiles.explain(cause), dataDir.resolve("raft")),
+                cause);
     }
 
     /**
