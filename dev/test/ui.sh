@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs the JavaScript tools on the web UI. The script installs them first if necessary.
 #
-#   dev/test/ui.sh lint          checks the code and its formatting with ESLint, and that vendor/preact.js is current
+#   dev/test/ui.sh lint          runs ESLint and TypeScript, and checks that vendor/preact.js is current
 #   dev/test/ui.sh format        fixes the formatting
 #   dev/test/ui.sh vendor        rebuilds vendor/preact.js from the versions in registry-agent/package.json
 #   dev/test/ui.sh test DIR      runs the unit tests, and writes a JUnit report to the absolute path DIR
@@ -33,6 +33,7 @@ case ${1-} in
 lint)
     install_packages
     eslint --max-warnings=0
+    tsc
     if ! bundle_preact | cmp -s - "$vendored"; then
         echo "vendor/preact.js does not match registry-agent/package.json. To rebuild it: dev/test/ui.sh vendor" >&2
         exit 1
