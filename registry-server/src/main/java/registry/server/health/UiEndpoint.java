@@ -32,6 +32,7 @@ import registry.server.catalog.Instance;
 import registry.server.kv.KvTable;
 import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRoute;
+import registry.server.rpc.TokenResolver;
 import registry.server.session.SessionTable;
 import registry.server.state.Keys;
 import registry.server.state.State;
@@ -201,10 +202,10 @@ public final class UiEndpoint {
     }
 
     /**
-     * The indexes of the catalog, the KV store and the sessions. The web UI uses them to watch all three with one
-     * blocking query.
+     * The indexes of the catalog, the KV store, the sessions and the ACLs. The web UI uses them to watch all four with
+     * one blocking query.
      */
-    private record Indexes(long catalog, long keys, long sessions) {
+    private record Indexes(long catalog, long keys, long sessions, long acl) {
         static Indexes of(State state) {
             return new Indexes(
                     CATALOG_AND_HISTORY_KEYS.stream()
@@ -212,19 +213,21 @@ public final class UiEndpoint {
                             .max()
                             .orElse(0),
                     KvTable.storeIndex(state),
-                    state.index(SessionTable.SESSIONS.name()));
+                    state.index(SessionTable.SESSIONS.name()),
+                    state.index(TokenResolver.SCOPE));
         }
 
         long last() {
-            return Math.max(catalog, Math.max(keys, sessions));
+            return Math.max(Math.max(catalog, keys), Math.max(sessions, acl));
         }
     }
 
-    /** Serves {@code /v1/internal/ui/indexes}: the current indexes of the catalog, the KV store and the sessions. */
+    /** Serves {@code /v1/internal/ui/indexes}: the current {@link Indexes}. */
     ReadPlan indexes(ServerRequest request) {
         var watches = new ArrayList<>(CATALOG_AND_HISTORY_KEYS);
         watches.add(KvTable.watchTree(""));
         watches.add(SessionTable.SESSIONS.name());
+        watches.add(TokenResolver.SCOPE);
         return ReadPlan.of(watches, state -> Indexes.of(state).last(), (state, _) -> Indexes.of(state));
     }
 
