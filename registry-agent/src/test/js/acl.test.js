@@ -2,13 +2,16 @@ import './browser-globals.js';
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
 import {grantsOf} from '#ui/components/acl-grants.js';
-import {editedFields, withEdits} from '#ui/lib/acl.js';
+import {grantsTo, mergeDraft, POLICY, ROLE, TOKEN} from '#ui/lib/acl.js';
 
-const BASE = {Description: 'web', Local: true, Policies: [{ID: 'a'}, {ID: 'b'}], Roles: null};
+const [A, B, C] = ['a', 'b', 'c'].map(ID => ({ID, Name: ID}));
+const BASE = {Description: 'web', Local: true, Policies: [A, B], Roles: null};
+
+const merge = (stored, edits, Policies = [A, B, C]) =>
+    mergeDraft(stored, {base: BASE, edits}, {Policies, Roles: [A]});
 
 test('reordered items and empty values are not edits', () => {
-    const draft = {...BASE, Policies: [{ID: 'b'}, {}, {ID: 'a', Name: ''}], Roles: [], Rules: ''};
-    assert.deepEqual(editedFields(BASE, draft), []);
+    assert.deepEqual(merge(BASE, {Policies: [B, A], Roles: [], Rules: ''}).edited, []);
 });
 
 test('changed, added and cleared values are edits', () => {
@@ -16,21 +19,41 @@ test('changed, added and cleared values are edits', () => {
         {Description: 'web '},
         {Description: ''},
         {Local: false},
-        {Policies: [{ID: 'a'}]},
-        {Policies: [{ID: 'a'}, {Name: 'b'}]},
-        {Roles: [{ID: 'a'}]},
+        {Policies: [A]},
+        {ServiceIdentities: [{}]},
+        {Roles: [A]},
     ];
     for (const edit of edits) {
-        assert.deepEqual(editedFields(BASE, {...BASE, ...edit}), Object.keys(edit));
+        assert.deepEqual(
+            merge(BASE, edit),
+            {merged: {...BASE, ...edit}, edited: Object.keys(edit), conflicts: []},
+        );
     }
 });
 
-test('withEdits keeps concurrent changes to other fields, and unknown fields', () => {
-    const current = {...BASE, Policies: [], Unknown: 1};
-    assert.deepEqual(
-        withEdits(current, BASE, {...BASE, Description: 'api'}),
-        {...current, Description: 'api'},
-    );
+test('a draft keeps concurrent changes to other fields, and unknown fields', () => {
+    const stored = {...BASE, Policies: [], Unknown: 1};
+    assert.deepEqual(merge(stored, {Description: 'api'}).merged, {...stored, Description: 'api'});
+});
+
+test('a concurrent change to an edited field is a conflict, unless it is the same change', () => {
+    const conflicts = Description => merge({...BASE, Description}, {Description: 'api'}).conflicts;
+    assert.deepEqual(conflicts('other'), ['Description']);
+    assert.deepEqual(conflicts('api'), []);
+});
+
+test('a deleted or renamed policy is no conflict, and is not saved as it was', () => {
+    const renamed = {...B, Name: 'renamed'};
+    const result = merge({...BASE, Policies: [renamed]}, {Policies: [A, B, C]}, [renamed, C]);
+    assert.deepEqual([result.merged.Policies, result.conflicts], [[renamed, C], []]);
+});
+
+test('grantsTo follows the roles of a token', () => {
+    const token = {AccessorID: 't', Roles: [A]};
+    const roles = [{...A, Policies: [B]}, {...B, Policies: [C]}];
+    const grants = [[TOKEN, 't'], [ROLE, 'a'], [POLICY, 'b'], [ROLE, 'b'], [POLICY, 'c']]
+        .map(([kind, id]) => grantsTo(token, kind, id, roles));
+    assert.deepEqual(grants, [true, true, true, false, false]);
 });
 
 test('grantsOf lists every source of permissions, including inherited ones', () => {

@@ -34,6 +34,13 @@ test('sanitize leaves no control character other than tab and newline', () => {
     assert.doesNotMatch(sanitize(text).replace(/[\t\n]/g, ''), /[\p{Cc}\p{Bidi_Control}]/u);
 });
 
+test('sanitize keeps a joiner only where it is part of the spelling', () => {
+    for (const text of ['می\u200cروم', '👩\u200d💻', '🏳️\u200d🌈']) {
+        assert.equal(sanitize(text), text);
+    }
+    assert.equal(sanitize('\u200dad\u200cmin'), '\ufffdad\ufffdmin');
+});
+
 test('sanitize changes no pastable command', () => {
     const text = times(0x10000, (_, code) => String.fromCharCode(code)).filter(isPastable).join('');
     assert.equal(sanitize(text), text);

@@ -156,6 +156,22 @@ test('groupChanges does not hide the failure of a new instance among routine cha
     );
 });
 
+test('groupChanges lists a late first result and earlier registrations at their own times', () => {
+    const registrations = start => times(3, (_, i) => registration(start + 2 - i, 'web'));
+    const recovery = change(400_000, 'http', 'critical', 'passing');
+    assert.deepEqual(
+        groupedTimes(recovery, ...registrations(200_000), ...registrations(0)),
+        [[400_000], [200_002, 200_001, 200_000], [2, 1, 0]],
+    );
+});
+
+test('groupChanges collapses the services that a node failure takes down', () => {
+    const states = times(10, (_, i) => change(20 - i, '_service_state', '', 'down', `web${i}`));
+    const failure = change(1, 'serfHealth', 'passing', 'critical', '');
+    assert.deepEqual(groupedTimes(...states, failure).map(group => group.length), [10, 1]);
+    assert.equal(groupedTimes(...states.slice(1), failure).length, 10);
+});
+
 test('groupChanges groups a flapping check, and a recovery with the state that it ended', () => {
     const groups = groupedTimes(
         stateChange(5, 'down', 'healthy'),

@@ -45,4 +45,5 @@ test('each state of the health summary has a status', () => {
         ['critical', 'warning', 'warning', 'maintenance', 'unknown', 'passing'],
     );
     assert.equal(problemStatus(undefined), 'passing');
+    assert.equal(problemStatus({State: 'newer'}), 'unknown');
 });

@@ -46,6 +46,11 @@ test('a link preserves any names and search text', () => {
     }
 });
 
+test('a folder ends with a slash, so that it does not match its siblings', () => {
+    const prefixes = ['#/kv/a/web', '#/kv/a%2Fweb%2F', '#/kv/'].map(hash => routeOf(hash).params);
+    assert.deepEqual(prefixes, [['a/web/'], ['a/web/'], ['']]);
+});
+
 test('a typed key needs no encoding', () => {
     assert.deepEqual(routeOf('#/key/a//b/100%').params, ['a//b/100%']);
 });

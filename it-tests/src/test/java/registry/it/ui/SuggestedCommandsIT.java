@@ -208,8 +208,8 @@ final class SuggestedCommandsIT {
         browser.awaitText("dialog code", "-reason");
         String enable = shownCommand("dialog");
         assertChanges(enable, "+" + check);
-        browser.awaitText("dialog code", "-disable");
-        assertChanges(shownCommand("dialog"), "-" + check);
+        browser.click("dialog button", "Close");
+        assertChanges(dialogCommand("disable maintenance"), "-" + check);
 
         assertChanges(enable, "+" + check);
         assertChanges(printedCommand("maint", "why", "web"), "-" + check);

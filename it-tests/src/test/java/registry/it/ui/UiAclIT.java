@@ -91,6 +91,7 @@ final class UiAclIT {
         browser.awaitText(".identity", "Initial Management Token");
 
         browser.click("button", "Sign out");
+        browser.click("dialog button", "Sign out");
         browser.awaitText("h1", "Sign in");
         reload();
         browser.awaitText("h1", "Sign in");
@@ -149,6 +150,7 @@ final class UiAclIT {
             unloaded.awaitTrue("document.querySelector('header') === null");
 
             second.click("button", "Sign out");
+            second.click("dialog button", "Sign out");
             browser.awaitText("h1", "Sign in");
             unloaded.open(ui + "#/services");
             unloaded.awaitText("h1", "Sign in");
@@ -194,7 +196,7 @@ final class UiAclIT {
         agent.putJson("/v1/acl/token", """
                 {"Description": "Ann", "Roles": [{"Name": "ops"}], "ServiceIdentities": [{"ServiceName": "web"}], "ExpirationTTL": "8h30m"}
                 """);
-        open(MANAGEMENT_TOKEN, "#/acls/tokens?q=Ann");
+        open(MANAGEMENT_TOKEN, "#/acls/tokens?q=Ann+full+access");
 
         browser.awaitTexts(
                 "[aria-label=Tokens] .wide-cell", "Full access Role ops (global-management) Service identity web");
@@ -274,6 +276,7 @@ final class UiAclIT {
                         Instant.parse(token.path("ExpirationTime").asText())))
                 .hasHours(2);
         browser.click(".identity a", "");
+        browser.click("dialog button", "Leave");
         browser.fill("[name=token]", "");
         browser.paste();
         browser.awaitTrue("document.activeElement.value === " + token.path("SecretID"));
@@ -324,9 +327,10 @@ final class UiAclIT {
         browser.fill("[name=rules]", "# mine");
 
         agent.putJson("/v1/acl/policy/" + id, policy.formatted("theirs", "# theirs"));
-        browser.click("button", "Save");
+        browser.value("document.querySelector('form').requestSubmit()");
         browser.awaitText("[role=alert]", "Rules: # theirs");
         assertThat(agent.getJson("/v1/acl/policy/" + id).path("Rules").asText()).isEqualTo("# theirs");
+        browser.click("button", "Keep my changes");
         save("Saved");
 
         assertThat(agent.getJson("/v1/acl/policy/" + id).toString())

@@ -93,7 +93,7 @@ final class UiIT {
         "dc1,                                                  Overview",
         "dc1/,                                                 Overview",
         "dc1/overview/server-status,                           Overview",
-        "'#/dc1/services',                                     Overview",
+        "'#/dc1/services',                                     Services",
         "dc1/services,                                         Services",
         "dc1/services/steady/instances,                        steady",
         "dc1/services/steady/instances/n1/other/health-checks, other on n1",
@@ -101,7 +101,8 @@ final class UiIT {
         "dc1/kv/folder/,                                       folder/",
         "dc1/kv/folder/name/edit,                              folder/name",
         "dc1/acls/policies,                                    ACL policies",
-        "services/web,                                         Page not found",
+        "dc1/kv/folder/create,                                 folder/",
+        "services/web,                                         web",
         "unknown,                                              Page not found",
         "dc1/intentions,                                       Page not found",
         "'#/sessions/unknown',                                 Page not found"
@@ -178,7 +179,7 @@ final class UiIT {
         browser.press("Enter");
         browser.tabTo("button.primary");
         browser.press("Enter");
-        browser.awaitTrue("document.querySelector('button.primary').disabled");
+        awaitSaved();
         assertThat(agent.get("/v1/kv/config?recurse").text()).contains("\"Flags\":7", base64("1009ä"));
         browser.awaitText(".field-hint", "6 bytes");
         browser.click("button", "Delete key");
@@ -199,11 +200,13 @@ final class UiIT {
         agent.put("/v1/kv/exact?flags=" + flags, "a\r\nb\r\n");
         open("#/key/exact");
         browser.awaitTrue("document.querySelector('textarea')?.value.startsWith('a')");
+        browser.awaitText(".field-hint", "flags " + flags);
+        browser.awaitText(".copyable", "-flags=" + flags);
         browser.tabTo("textarea");
         browser.type("c");
         browser.tabTo("button.primary");
         browser.press("Enter");
-        browser.awaitTrue("document.querySelector('button.primary').disabled");
+        awaitSaved();
 
         assertThat(agent.get("/v1/kv/exact").text()).contains("\"Flags\":" + flags, base64("a\r\nb\r\nc"));
         send("DELETE", "/v1/kv/exact", "");
@@ -285,6 +288,83 @@ final class UiIT {
     }
 
     @Test
+    void combinesStatusFilterWithTypedWords() throws Exception {
+        registerExternal("app-host", services("passport", "passage"));
+        registerExternal("sick-host", services("passkey", "other"));
+        setNodeStatus("sick-host", "critical");
+        open("#/services?q=pass");
+        browser.awaitTexts(".status-filter a", "All 3", "Critical 1", "Passing 2");
+
+        browser.click(".status-filter a", "Critical");
+        browser.awaitTexts("[aria-label=Services] .name-cell", "passkey");
+        browser.awaitText(".status-filter [aria-current]", "Critical");
+
+        browser.click("footer button", "Pause updates");
+        browser.fill("#search", "app-host");
+        browser.awaitText(".empty", "No services match");
+        browser.awaitTexts("[aria-label=Nodes] .name-cell", "app-host");
+        browser.awaitTexts(".connection", "Paused");
+        browser.click("header a", "Nodes");
+        browser.awaitTexts(".connection", "Live");
+        deregister("app-host");
+        deregister("sick-host");
+    }
+
+    @Test
+    void saysThatHistoryIsCutAndSearchesFurtherBack() throws Exception {
+        registerExternal("busy-host", services("needle"));
+        registerExternal(
+                "busy-host",
+                IntStream.range(0, 200)
+                        .mapToObj("{\"Service\": \"hay\", \"ID\": \"hay-%d\"}"::formatted)
+                        .toList());
+        open("#/");
+        browser.awaitText(".footnote", "Only the last 200 changes");
+        browser.awaitText(".routine .subject", "At least");
+
+        browser.fill("#search", "needle");
+        browser.awaitText(".change", "needle");
+        browser.fill("#search", "thread");
+        browser.awaitText(".empty", "Your search has no match in the last");
+        deregister("busy-host");
+    }
+
+    @Test
+    void showsEarlierOutputOfCheckAndNoResultWhileItsAgentIsDown() throws Exception {
+        setNodeStatus("replica-host", "passing");
+        for (String status : List.of("critical", "warning", "passing")) {
+            agent.put("/v1/catalog/register", """
+                    {"Node": "replica-host", "Address": "10.0.0.1", "Service": {"Service": "replica"},
+                     "Check": {"Name": "Lag", "ServiceID": "replica", "Status": "%1$s", "Output": "lag is %1$s"}}
+                    """.formatted(status));
+        }
+        open("#/services/replica/replica-host/replica");
+        browser.click(".change button", "3 changes");
+        browser.awaitText(".change .output", "lag is warning");
+
+        setNodeStatus("replica-host", "critical");
+        browser.awaitText(".check:has(.unknown)", "Lag");
+        browser.awaitTrue("document.querySelector('.bars .unknown') !== null");
+        open("#/services/steady/replica-host/replica");
+        browser.awaitText(".empty", "This instance is not registered");
+        deregister("replica-host");
+    }
+
+    @Test
+    void removesNodeOnlyIfItsAgentIsStillDown() throws Exception {
+        setNodeStatus("revived", "critical");
+        open("#/nodes/revived");
+        browser.click("button", "Remove node");
+        setNodeStatus("revived", "passing");
+
+        browser.click("dialog button", "Remove node");
+
+        browser.awaitText("dialog [role=alert]", "its agent is running");
+        browser.click("dialog button", "Close");
+        deregister("revived");
+    }
+
+    @Test
     void sortsTableByClickedColumn() throws Exception {
         registerExternal("sort-host", services("sort-10", "sort-9", "sort-11"));
         open("#/services?q=sort-");
@@ -293,6 +373,10 @@ final class UiIT {
         browser.click("th button", "Service");
         browser.awaitTexts("[aria-label=Services] .name-cell", "sort-9", "sort-10", "sort-11");
         browser.click("th button", "Service");
+        browser.awaitTexts("[aria-label=Services] .name-cell", "sort-11", "sort-10", "sort-9");
+        browser.click(".name-cell a", "sort-9");
+        browser.awaitText("h1", "sort-9");
+        browser.value("history.back()");
         browser.awaitTexts("[aria-label=Services] .name-cell", "sort-11", "sort-10", "sort-9");
         deregister("sort-host");
     }
@@ -333,11 +417,13 @@ final class UiIT {
 
     @Test
     void deletesPrefixOnlyAfterItsNameIsTyped() throws Exception {
-        for (String key : List.of("old/a", "old/b/c", "older")) {
+        for (String key : List.of("old/a", "older")) {
             putKey(key, "value");
         }
-        open("#/kv/old/");
+        open("#/kv/old");
         browser.click("button", "Delete prefix");
+        browser.awaitText("dialog", "contains 1 key");
+        putKey("old/b/c", "value");
         browser.awaitText("dialog", "contains 2 keys");
         browser.fill("dialog input", "old");
         browser.awaitTrue("document.querySelector('dialog .primary').disabled");
@@ -593,6 +679,10 @@ final class UiIT {
 
     private static void open(String fragment) {
         browser.open("http://" + agent.http() + "/ui/" + fragment);
+    }
+
+    private static void awaitSaved() {
+        browser.awaitTexts("form .actions", "Save");
     }
 
     private static String base64(String text) {

@@ -1,13 +1,14 @@
 // The entry point: selects the page for the current route, subscribes to its data and renders it.
 import {render} from './vendor/preact.js';
-import {config} from './lib/config.js';
+import {config, redirectToDatacenter} from './lib/config.js';
 import {sanitize} from './lib/format.js';
 import {html} from './lib/html.js';
 import {IDENTITY_PATHS, shareSignIn} from './lib/identity.js';
 import {installShortcuts} from './lib/keyboard.js';
 import {currentRoute, onNavigation} from './lib/router.js';
-import {onChange, query, subscribe} from './lib/store.js';
+import {isPaused, onChange, query, subscribe, togglePause, tokenGeneration} from './lib/store.js';
 import {criticalProblemCount} from './lib/summary.js';
+import {ActionDialog} from './components/action.js';
 import {DATACENTERS, Layout, NAVIGATION} from './components/layout.js';
 import {Section} from './components/page.js';
 import {aclEditorPage} from './pages/acl-editor.js';
@@ -65,17 +66,23 @@ let renderedPath;
 let renderTimer;
 
 function pageFor({section, params}) {
-    if (isSignInRequired()) {
-        return signInPage;
+    return isSignInRequired() ? signInPage : PAGES.get(section)?.[params.length] ?? notFoundPage;
+}
+
+/** Follows a link to Consul's UI that has a datacenter in place of the section, as in /ui/dc2. */
+function redirectIfDatacenter({path, section}) {
+    if (!PAGES.has(section) && query(DATACENTERS).data?.includes(section.toLowerCase())) {
+        redirectToDatacenter(section.toLowerCase(), `#/${path.replace(/^[^/]*\/?/, '')}`);
     }
-    // Links to Consul's UI can have a datacenter in place of the section, as in /ui/dc1.
-    const isDatacenter = [config.datacenter, ...(query(DATACENTERS).data ?? [])].includes(section);
-    return PAGES.get(section)?.[params.length] ?? (isDatacenter ? overviewPage : notFoundPage);
 }
 
 function renderApp() {
     const route = currentRoute();
     const page = pageFor(route);
+    redirectIfDatacenter(route);
+    if (route.path !== renderedPath && isPaused()) {
+        togglePause();
+    }
     const searchPaths = route.search ? [SERVICES, ...nodesPage.watches()] : [];
     subscribe(
         [...new Set([...(page.watches?.(route) ?? []), ...searchPaths])],
@@ -85,10 +92,13 @@ function renderApp() {
     const criticalCount = criticalProblemCount();
     const prefix = criticalCount > 0 ? `(${criticalCount}) ` : '';
     document.title = `${prefix}${sanitize(page.title(route))} · ${config.datacenter} · registry`;
+    // A new key discards the state of the components, such as a secret that another token has read.
+    const key = `${tokenGeneration()} ${page === signInPage} ${route.path}`;
     render(html`
         <${Layout} route=${route} criticalCount=${criticalCount}
             showsSummary=${page === overviewPage}>
-            <${page.View} key=${route.path} ...${route}/>
+            <${page.View} key=${key} ...${route}/>
+            <${ActionDialog} key=${`dialog ${key}`}/>
             ${route.search && html`<${GlobalSearchResults} search=${route.search} page=${page}/>`}
         <//>`, document.body);
 

@@ -47,7 +47,10 @@ class UiPageTest {
                     .isEqualTo("./../../../?dc=dc2#/key/name");
             assertThat(api.send("GET", "/ui/dc1").header("Location")).isEqualTo("./#/");
             assertThat(api.send("GET", "/ui/services").header("Location")).isEqualTo("./#/services");
-            assertThat(api.send("GET", "/ui/services/web").header("Location")).isEqualTo("./../#/web");
+            assertThat(api.send("GET", "/ui/services/web").header("Location")).isEqualTo("./../#/services/web");
+            assertThat(api.send("GET", "/ui/dc2/").header("Location")).isEqualTo("./../#/dc2/");
+            assertThat(api.send("GET", "/ui/dc1/kv/app/create").header("Location"))
+                    .isEqualTo("./../../../#/kv/app/");
             assertThat(api.send("GET", "/").header("Location")).isEqualTo("ui/");
             // Uptime monitors send HEAD requests.
             assertThat(api.send("HEAD", "/").status()).isEqualTo(301);

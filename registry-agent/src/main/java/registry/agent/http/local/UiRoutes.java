@@ -3,7 +3,6 @@ package registry.agent.http.local;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.List;
 import java.util.function.Supplier;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
@@ -58,8 +57,7 @@ final class UiRoutes {
             // Redirect a URL of Consul's UI, such as /ui/DATACENTER/services/web, to the same page
             // in this UI, such as /ui/#/services/web.
             String up = "../".repeat((int) rest.chars().filter(c -> c == '/').count());
-            String page = isOwnDatacenter(rest) ? "" : pageOf(rest.substring(rest.indexOf('/') + 1));
-            String location = "./" + up + datacenterQuery(rest) + "#/" + PercentEncoding.path(page);
+            String location = "./" + up + queryAndFragment(rest);
             return ApiResponse.empty(302).with("Location", location);
         }
         UiDocument current = document();
@@ -73,11 +71,18 @@ final class UiRoutes {
                 .with("X-Content-Type-Options", "nosniff");
     }
 
-    /** Returns the query that selects the datacenter in a path of Consul's UI, unless it is the agent's own. */
-    private String datacenterQuery(String path) {
-        Matcher page = CONSUL_PAGE.matcher(path);
-        boolean isRemote = page.matches() && !isOwnDatacenter(page.group(1));
-        return isRemote ? "?dc=" + PercentEncoding.query(page.group(1)) : "";
+    /**
+     * Returns the query and the fragment for a path of Consul's UI. Any other path becomes the fragment as it is, and
+     * the UI checks whether it starts with a known datacenter.
+     */
+    private String queryAndFragment(String path) {
+        String[] parts = path.split("/", 2);
+        boolean isOwn = isOwnDatacenter(parts[0]);
+        if (!isOwn && !CONSUL_PAGE.matcher(path).matches()) {
+            return "#/" + PercentEncoding.path(path);
+        }
+        String query = isOwn ? "" : "?dc=" + PercentEncoding.query(parts[0]);
+        return query + "#/" + PercentEncoding.path(parts.length > 1 ? pageOf(parts[1]) : "");
     }
 
     private boolean isOwnDatacenter(String name) {
@@ -88,6 +93,7 @@ final class UiRoutes {
     private static String pageOf(String path) {
         return path.replaceFirst("^overview(/.*)?$", "")
                 .replaceFirst("^(services/[^/]+)/instances(/[^/]+/[^/]+).*", "$1$2")
-                .replaceFirst("^kv/(.+)/edit$", "key/$1");
+                .replaceFirst("^kv/(.+)/edit$", "key/$1")
+                .replaceFirst("^(kv/(.*/)?)create$", "$1");
     }
 }

@@ -3,12 +3,11 @@
 import {useState} from '../vendor/preact.js';
 import {POLICY, ROLE} from '../lib/acl.js';
 import {config} from '../lib/config.js';
-import {withLineEndingsOf} from '../lib/encoding.js';
+import {whyNotEditable, withLineEndingsOf} from '../lib/encoding.js';
 import {html} from '../lib/html.js';
 import {matches} from '../lib/search.js';
 import {query} from '../lib/store.js';
 import {CodeInput, Field, ListInput, TextInput} from './form.js';
-import {Pending} from './page.js';
 import {Name} from './text.js';
 
 export const TEMPLATES = '/v1/acl/templated-policies';
@@ -21,11 +20,15 @@ const NameField = ({draft, update}) => html`
         <${TextInput} name="name" required value=${draft.Name} onChange=${Name => update({Name})}/>
     <//>`;
 
-const DescriptionField = ({draft, update}) => html`
-    <${Field} label="Description">
-        <${TextInput} name="description" value=${draft.Description}
-            onChange=${Description => update({Description})}/>
-    <//>`;
+function DescriptionField({draft, update}) {
+    const hasLineBreak = /[\r\n]/.test(draft.Description);
+    return html`
+        <${Field} label="Description"
+            hint=${hasLineBreak && 'Read-only: this field cannot keep a line break.'}>
+            <${TextInput} name="description" readonly=${hasLineBreak} value=${draft.Description}
+                onChange=${Description => update({Description})}/>
+        <//>`;
+}
 
 const DatacentersField = ({draft, update, hint}) => html`
     <${Field} label="Datacenters" hint=${hint}>
@@ -33,18 +36,18 @@ const DatacentersField = ({draft, update, hint}) => html`
             onChange=${Datacenters => update({Datacenters})}/>
     <//>`;
 
-export function PolicyFields({draft, update, isBuiltIn}) {
+export function PolicyFields({draft, stored, update, isBuiltIn}) {
     const rules = draft.Rules ?? '';
-    const hint = isBuiltIn
+    const readOnlyReason = isBuiltIn
         ? 'The rules of a built-in policy cannot be changed.'
-        : 'HCL or JSON.';
+        : whyNotEditable(rules);
     return html`
         <${NameField} draft=${draft} update=${update}/>
         <${DescriptionField} draft=${draft} update=${update}/>
-        <${Field} label="Rules" hint=${hint}>
-            <${CodeInput} name="rules" readonly=${isBuiltIn} value=${rules}
+        <${Field} label="Rules" hint=${readOnlyReason || 'HCL or JSON.'}>
+            <${CodeInput} name="rules" readonly=${readOnlyReason !== ''} value=${rules}
                 placeholder=${'service "web" {\n  policy = "write"\n}'}
-                onChange=${text => update({Rules: withLineEndingsOf(rules, text)})}/>
+                onChange=${text => update({Rules: withLineEndingsOf(stored.Rules ?? '', text)})}/>
         <//>
         ${!isBuiltIn && html`
             <${DatacentersField} draft=${draft} update=${update}
@@ -66,8 +69,9 @@ export const TokenFields = ({draft, update, isNew}) => html`
 /** The fields that cannot be changed after a token has been created. */
 const NewTokenFields = ({draft, update}) => html`
     <${Field} label="Expires after"
-        hint="A duration such as 30m or 8h. It cannot be changed later.">
+        hint="A duration from 1m to 24h. It cannot be changed later.">
         <${TextInput} name="ttl" placeholder="Never" value=${draft.ExpirationTTL}
+            pattern="([0-9.]+[hms])+" title="Hours, minutes or seconds, such as 8h or 1h30m."
             onChange=${ttl => update({ExpirationTTL: ttl.trim() || undefined})}/>
     <//>
     <label class="option">
@@ -92,9 +96,8 @@ const GrantFields = ({draft, update}) => html`
 /** Checkboxes that select the policies or roles to link to the object being edited. */
 function LinkPicker({legend, kind, links = [], onChange}) {
     const [filter, setFilter] = useState('');
-    const result = query(kind.listPath);
     const options =
-        (result.data ?? []).toSorted((one, other) => one.Name.localeCompare(other.Name));
+        query(kind.listPath).data.toSorted((one, other) => one.Name.localeCompare(other.Name));
     const isLinked = option => links.some(link => link.ID === option.ID);
     const toggle = ({ID, Name}) =>
         onChange(isLinked({ID}) ? links.filter(link => link.ID !== ID) : [...links, {ID, Name}]);
@@ -106,15 +109,15 @@ function LinkPicker({legend, kind, links = [], onChange}) {
                 <${Name} text=${option.Name}/> <small><${Name} text=${option.Description}/></small>
             </span>
         </label>`;
-    const visible = options.filter(option => isLinked(option) || matches(filter, option.Name));
+    const visible = options.filter(option =>
+        isLinked(option) || matches(filter, {text: [option.Name, option.Description]}));
     return html`
         <fieldset>
             <legend>${legend}</legend>
             ${options.length > MAX_UNFILTERED_OPTIONS && html`
                 <${TextInput} aria-label="Filter ${kind.plural}" placeholder="Filter ${kind.plural}"
                     value=${filter} onChange=${setFilter}/>`}
-            ${!result.data && html`<${Pending} result=${result}/>`}
-            ${result.data?.length === 0 && html`<p class="muted">There are no ${kind.plural}.</p>`}
+            ${options.length === 0 && html`<p class="muted">There are no ${kind.plural}.</p>`}
             ${visible.length > 0 && html`<div class="options">${visible.map(checkbox)}</div>`}
         </fieldset>`;
 }

@@ -35,19 +35,20 @@ export function grantsOf(holder, roles = []) {
     return [...roleGrants, ...directGrants(holder)];
 }
 
+export const hasFullAccess = (holder, roles) => [holder, ...rolesOf(holder, roles)]
+    .some(each => each.Policies?.some(policy => policy.ID === MANAGEMENT_POLICY_ID));
+
 /**
  * Shows the policies, roles and identities of a token or role. `roles` lists all roles, and is used
  * to look up the grants that a token inherits.
  */
 export function Grants({holder, roles = []}) {
     const grants = grantsOf(holder, roles);
-    const hasFullAccess = [holder, ...rolesOf(holder, roles)]
-        .some(each => each.Policies?.some(policy => policy.ID === MANAGEMENT_POLICY_ID));
     if (grants.length === 0) {
         return html`<span class="muted">No policies, roles or identities</span>`;
     }
     return html`
-        ${hasFullAccess && html`<span class="tag full-access">Full access</span> `}
+        ${hasFullAccess(holder, roles) && html`<span class="tag full-access">Full access</span> `}
         ${grants.map(([type, name]) => html`
             <span class="tag">${type} <b><${Name} text=${name}/></b></span>${' '}`)}`;
 }

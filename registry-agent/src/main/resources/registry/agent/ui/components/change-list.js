@@ -1,21 +1,21 @@
 // The list of recent health changes.
 import {useState} from '../vendor/preact.js';
-import {firstLine, formatDuration, nameList, plural} from '../lib/format.js';
+import {firstLine, formatDuration, formatTime, nameList, plural} from '../lib/format.js';
 import {
-    changeTerms,
     checkLabel,
     describeChange,
     groupChanges,
-    isElection,
     isLeaderlessChange,
     isNodeJoin,
     isRegistrationChange,
     isStateChange,
+    searchableChange,
+    showsCheckName,
 } from '../lib/history.js';
 import {html} from '../lib/html.js';
 import {instanceHref} from '../lib/router.js';
 import {matches} from '../lib/search.js';
-import {SERF_HEALTH, urgency} from '../lib/status.js';
+import {urgency} from '../lib/status.js';
 import {Empty, Pending, Section} from './page.js';
 import {Status} from './status.js';
 import {List} from './table.js';
@@ -24,27 +24,45 @@ import {Link, Name, NodeLink, ServiceLink, Time} from './text.js';
 /**
  * @param {object} props
  * @param {Result} props.result a result of /v1/health/history
+ * @param {number} props.limit the number of changes that were requested
  * @param {string} props.search
  * @param {string} [props.title]
  * @param {function(object): boolean} [props.isDimmed] selects the changes to show dimmed
  */
-export function RecentChanges({title = 'Recent changes', result, search, isDimmed = () => false}) {
-    const changes = (result.data ?? []).filter(change => matches(search, changeTerms(change)));
+export function RecentChanges({title = 'Recent changes', result, limit, search, isDimmed}) {
+    const all = result.data ?? [];
+    const changes = all.filter(change => !search || matches(search, searchableChange(change)));
+    const isCut = all.length >= limit;
+    // The cut may go through the oldest group of instances, and through that of service states.
+    const oldest = [true, false].map(is => all.findLast(change => isStateChange(change) === is));
     const row = ({routine, changes}) => routine
-        ? html`<${RoutineChanges} key=${changes.at(-1).ID} changes=${changes}/>`
-        : html`<${Change} key=${changes[0].ID} changes=${changes} dimmed=${isDimmed(changes[0])}/>`;
+        ? html`<${RoutineChanges} key=${changes.at(-1).ID} changes=${changes}
+            isCut=${isCut && oldest.some(change => changes.includes(change))}/>`
+        : html`<${Change} key=${changes.at(-1).ID} changes=${changes}
+            dimmed=${isDimmed?.(changes[0])}/>`;
+    const scope = `last ${plural(all.length, 'change')}, since ${formatTime(all.at(-1)?.Time)}`;
     let content = html`<${List} items=${groupChanges(changes)}>${row}<//>`;
     if (result.data === undefined) {
         content = html`<${Pending} result=${result}/>`;
-    } else if (changes.length === 0) {
+    } else if (all.length === 0) {
         content = html`<${Empty}>No changes to show.<//>`;
+    } else if (changes.length === 0) {
+        content = html`<${Empty}>Your search has no match in the ${scope}.<//>`;
     }
-    return html`<${Section} title=${title}>${content}<//>`;
+    return html`
+        <${Section} title=${title}>
+            ${content}
+            ${isCut && html`
+                <p class="footnote">
+                    Only the ${scope}, are ${search ? 'searched' : 'listed'}. The pages of services
+                    and nodes may have older ones.
+                </p>`}
+        <//>`;
 }
 
 /** The service, instance or node that a change belongs to. */
 function Subject({change}) {
-    const {ServiceName, ServiceID, Node, CheckID} = change;
+    const {ServiceName, ServiceID, Node} = change;
     if (isStateChange(change)) {
         return html`<b><${ServiceLink} name=${ServiceName}/></b>`;
     }
@@ -52,10 +70,9 @@ function Subject({change}) {
         return html`<b><a href="#/cluster">Cluster</a></b>`;
     }
     if (!ServiceID) {
-        const showsCheck = CheckID !== SERF_HEALTH && !isElection(change);
         return html`
             <${NodeLink} name=${Node}/>
-            ${showsCheck && html` <small><${Name} text=${change.Name}/></small>`}`;
+            ${showsCheckName(change) && html` <small><${Name} text=${change.Name}/></small>`}`;
     }
     const instance = `${ServiceID === ServiceName ? '' : `${ServiceID} `}on ${Node}`;
     const label = [instance, checkLabel(change)].filter(Boolean).join(', ');
@@ -66,9 +83,10 @@ function Subject({change}) {
 
 /**
  * A row for one change, or for consecutive changes of one check. The icon shows the latest status,
- * and the text describes the change with the worst status.
+ * and the text describes the change with the worst status. The row expands to all changes.
  */
 function Change({changes, dimmed}) {
+    const [open, setOpen] = useState(false);
     const [latest] = changes;
     const descriptions = changes.map(describeChange);
     const rank = ({status}) => urgency(status === 'removed' ? 'passing' : status);
@@ -84,40 +102,52 @@ function Change({changes, dimmed}) {
             <${Status} status=${descriptions[0].status}/>
             <span class="subject"><${Subject} change=${latest}/></span>
             <span class="detail">
-                ${note && html`<span class="tag">${note}</span> `}
+                ${note && html`
+                    <button type="button" class="tag" aria-expanded=${open}
+                        onClick=${() => setOpen(!open)}>${note}</button>${' '}`}
                 <span class=${worst.isOutput ? 'output' : null}>${firstLine(worst.text)}</span>
             </span>
-        </li>`;
+        </li>
+        ${open && html`<li class="routine"><${SingleChanges} changes=${changes}/></li>`}`;
 }
 
-/** Registrations and similar changes, collapsed into one row. */
-function RoutineChanges({changes}) {
+const SingleChanges = ({changes}) => html`
+    <ul class="list">
+        ${changes.map(change => html`<${Change} key=${change.ID} changes=${[change]}/>`)}
+    </ul>`;
+
+/** Registrations, or the same state change of many services, collapsed into one row. */
+function RoutineChanges({changes, isCut}) {
     const [open, setOpen] = useState(false);
     const registrations = changes.filter(isRegistrationChange);
     const added = registrations.filter(change => change.To).length;
     const joined = changes.filter(isNodeJoin).length;
+    const names = new Set(changes.map(change => change.ServiceName).filter(Boolean));
+    const [latest] = changes;
     const summary = [
+        [isStateChange(latest) ? names.size : 0, 'service', latest.To || 'no longer monitored'],
         [added, 'instance', 'registered'],
         [registrations.length - added, 'instance', 'deregistered'],
         [joined, 'node', 'joined'],
     ].filter(([count]) => count > 0).map(([count, noun, verb]) => `${plural(count, noun)} ${verb}`);
-    const names = new Set(changes.map(change => change.ServiceName).filter(Boolean));
+    const start = formatTime(changes.at(-1).Time);
     return html`
         <li class="routine">
             <details onToggle=${event => setOpen(event.target.open)}>
                 <summary class="change">
-                    <${Time} time=${changes[0].Time}/>
+                    <${Time} time=${latest.Time}/>
                     <span class="disclosure"></span>
                     <span class="subject">
+                        ${isCut && 'At least '}
                         ${summary.join(', ') || `${plural(changes.length, 'new check')} passed`}
                     </span>
-                    <span class="detail">${nameList([...names].sort(), 8)}</span>
+                    <span class="detail">
+                        ${start !== formatTime(latest.Time) && html`
+                            <span class="tag">Since ${start}</span>${' '}`}
+                        ${nameList([...names].sort(), 8)}
+                    </span>
                 </summary>
-                ${open && html`
-                    <ul class="list">
-                        ${changes.map(change =>
-                            html`<${Change} key=${change.ID} changes=${[change]}/>`)}
-                    </ul>`}
+                ${open && html`<${SingleChanges} changes=${changes}/>`}
             </details>
         </li>`;
 }

@@ -11,16 +11,24 @@ import {Age, Name} from './text.js';
 
 export function CheckList({checks}) {
     const rank = check => urgency(checkStatus(check));
+    const isAgentDown =
+        checks.some(check => check.CheckID === SERF_HEALTH && check.Status === 'critical');
     return checks.length > 0 && html`
         <${Section} title="Health checks">
-            ${checks.toSorted((one, other) => rank(one) - rank(other))
-                .map(check => html`<${Check} key=${check.CheckID} check=${check}/>`)}
+            ${checks.toSorted((one, other) => rank(one) - rank(other)).map(check => html`
+                <${Check} key=${check.CheckID} check=${check} isAgentDown=${isAgentDown}/>`)}
+            ${checks.some(check => check.Type && check.Output) && html`
+                <p class="footnote">
+                    While a check keeps its status, its output can be several minutes old; see
+                    the agent's <code>check_update_interval</code>.
+                </p>`}
         <//>`;
 }
 
 /** A check with its output. A passing check is collapsed. */
-function Check({check}) {
+function Check({check, isAgentDown}) {
     const status = checkStatus(check);
+    const shown = isAgentDown && status === 'passing' ? 'unknown' : confirmed(status);
     const output = checkOutput(check);
     const details = [
         `ID ${check.CheckID}`,
@@ -34,8 +42,8 @@ function Check({check}) {
             <summary>
                 <span class="disclosure"></span>
                 <b><${Name} text=${check.Name}/></b>
-                <${Status} status=${confirmed(status)} labeled/>
-                ${check.Since && confirmed(status) === status && html`
+                <${Status} status=${shown} labeled/>
+                ${check.Since && shown === status && html`
                     <small>
                         for <${Age} time=${check.Since}/>, since ${formatTime(check.Since)}
                     </small>`}

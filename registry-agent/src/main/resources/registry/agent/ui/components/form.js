@@ -15,6 +15,8 @@ export const TextInput = ({value, onChange, ...attributes}) => html`
     <input type="text" autocomplete="off" autocapitalize="off" spellcheck=${false} ...${attributes}
         value=${value ?? ''} onInput=${event => onChange(event.target.value)}/>`;
 
+const NO_SPACE_IN_NAME = String.raw`(?!.*[^\s,]\s+[^\s,]).*`;
+
 const splitList = text => text.split(/[\s,]+/).filter(Boolean);
 
 /** A text input for an array of names, which the user separates with commas. */
@@ -27,7 +29,9 @@ export function ListInput({value, onChange, ...attributes}) {
         setTyped(next);
         onChange(splitList(next));
     };
-    return html`<${TextInput} ...${attributes} value=${text} onChange=${update}/>`;
+    return html`
+        <${TextInput} ...${attributes} value=${text} onChange=${update} pattern=${NO_SPACE_IN_NAME}
+            title="Separate names with commas. A name cannot contain a space."/>`;
 }
 
 /** A monospaced text area that grows with its content. */
@@ -36,29 +40,4 @@ export function CodeInput({value, onChange, ...attributes}) {
     return html`
         <textarea spellcheck=${false} rows=${rows} ...${attributes}
             value=${value} onInput=${event => onChange(event.target.value)}/>`;
-}
-
-/**
- * Wraps an asynchronous submit handler. It ignores further submissions while the handler runs.
- *
- * @returns {{submit: function(Event), error: string}} the event handler for the form, and the
- *     message of the last submission's error
- */
-export function useSubmit(handler) {
-    const [state, setState] = useState({busy: false, error: ''});
-    const submit = async event => {
-        event.preventDefault();
-        event.stopPropagation();
-        if (state.busy) {
-            return;
-        }
-        setState({busy: true, error: ''});
-        try {
-            await handler();
-            setState({busy: false, error: ''});
-        } catch (error) {
-            setState({busy: false, error: error.message});
-        }
-    };
-    return {submit, error: state.error};
 }

@@ -2,7 +2,7 @@
 import {firstLine, formatAddress} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {instanceHref} from '../lib/router.js';
-import {matches, metaTerms, tagTerms} from '../lib/search.js';
+import {matches} from '../lib/search.js';
 import {checkOutput, checkStatus} from '../lib/status.js';
 import {instanceStatus} from '../lib/summary.js';
 import {statusColumn, Table} from './table.js';
@@ -22,23 +22,20 @@ function toRow({Node, Service, Checks}) {
     return {node: Node.Node, service: Service, checks: Checks, status, address};
 }
 
-const rowTerms = ({node, service, checks, status, address}) => [
-    `node:${node}`,
-    service.ID,
-    service.Service,
-    address,
-    `is:${status}`,
-    tagTerms(service.Tags),
-    metaTerms(service.Meta),
-    checks.map(check => check.Output),
-];
-
 const sinceOf = row => decisiveCheck(row.checks, row.status)?.Since;
 
 /** A critical check matters more than the reason for maintenance, as after a failed deployment. */
 const outputOf = ({checks, status}) =>
     checkOutput(decisiveCheck(checks, 'critical') ?? {})
     || checkOutput(decisiveCheck(checks, status) ?? {});
+
+const shownOutput = row => row.status !== 'passing' && firstLine(outputOf(row));
+
+function searchable(row, onNode) {
+    const {node, service: {ID, Service, Tags}, status, address} = row;
+    const text = [ID, onNode ? Service : node, address, Tags, shownOutput(row)];
+    return {text, is: status, tag: Tags, node};
+}
 
 const NODE_COLUMN = {
     label: 'Node',
@@ -84,7 +81,7 @@ const columns = onNode => [
         label: 'Check output',
         class: 'output wide-cell',
         width: '6fr',
-        cell: row => row.status !== 'passing' && firstLine(outputOf(row)),
+        cell: shownOutput,
     },
 ];
 
@@ -93,7 +90,8 @@ const columns = onNode => [
  * `onNode` is set, the table has a service column instead of a node column.
  */
 export function InstanceTable({entries, search, onNode}) {
-    const rows = entries.map(toRow).filter(row => !search || matches(search, rowTerms(row)));
+    const rows = entries.map(toRow)
+        .filter(row => !search || matches(search, searchable(row, onNode)));
     return html`
         <${Table} name="Instances" columns=${columns(onNode)} rows=${rows}
             rowKey=${row => `${row.node}/${row.service.ID}`}/>`;

@@ -1,13 +1,13 @@
 // The parts that surround every page: top bar, banners and footer.
 import {useState} from '../vendor/preact.js';
-import {config, selectDatacenter} from '../lib/config.js';
-import {formatTime, sanitize} from '../lib/format.js';
+import {config, remoteDatacenter, selectDatacenter} from '../lib/config.js';
+import {formatTime, isKnownTime, sanitize} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {areAclsEnabled, currentToken, isSignedIn, signOut, tokenName} from '../lib/identity.js';
 import {
     cancelNavigation,
     confirmNavigation,
-    isNavigationBlocked,
+    navigationObstacle,
     setSearch,
 } from '../lib/router.js';
 import {
@@ -54,6 +54,11 @@ export const Layout = ({route, criticalCount, showsSummary, children}) => html`
     </header>
     <main class=${isStale() ? 'stale' : null}>
         <${StaleDataBanner} showsSummary=${showsSummary}/>
+        ${remoteDatacenter && html`
+            <div class="notice info">
+                Datacenter <${Name} text=${remoteDatacenter}/> is read-only here. To make changes,
+                open the web UI of one of its agents.
+            </div>`}
         ${children}
         <${HealthAnnouncement}/>
     </main>
@@ -64,7 +69,7 @@ export const Layout = ({route, criticalCount, showsSummary, children}) => html`
         <${Shortcuts}/>
         <${DocsLink}/>
     </footer>
-    ${isNavigationBlocked() && html`<${UnsavedChangesDialog}/>`}`;
+    <${BlockedNavigation}/>`;
 
 function DatacenterPicker() {
     // List the selected datacenter even if it is no longer known, so that the user can leave it.
@@ -108,8 +113,23 @@ function Identity() {
                     <span class="visually-hidden">Signed in as </span>
                     <${Name} text=${tokenName(token)}/>
                 </a>`}
-            <button type="button" onClick=${signOut}>Sign out</button>
+            <${SignOut}/>
         </div>`;
+}
+
+function SignOut() {
+    const [open, setOpen] = useState(false);
+    const confirm = () => {
+        setOpen(false);
+        signOut();
+    };
+    return html`
+        <button type="button" onClick=${() => setOpen(true)}>Sign out</button>
+        ${open && html`
+            <${Question} title="Sign out?" cancel="Cancel" confirm="Sign out"
+                onCancel=${() => setOpen(false)} onConfirm=${confirm}>
+                This signs out all of your tabs, and discards their unsaved changes.
+            <//>`}`;
 }
 
 const PhoneIdentity = () => currentToken() && html`
@@ -126,11 +146,13 @@ function StaleDataBanner({showsSummary}) {
     let text;
     if (hasNoLeader()) {
         const {Message, Problems} = healthSummary();
-        const {Detail, Advice = []} = Problems.find(problem => problem.Kind === 'no_leader') ?? {};
+        const {Detail, Since, Advice = []} =
+            Problems.find(problem => problem.Kind === 'no_leader') ?? {};
         const steps = Advice.map(({Text, Command}) => Command ? `${Text}: ${Command}` : Text);
         const parts = showsSummary ? [] : [Message, Detail, ...steps];
         const cause = parts.filter(Boolean).map(sentence).join('');
-        const time = lastLeaderContact() > 0 ? `, from ${formatTime(lastLeaderContact())}` : '';
+        const since = lastLeaderContact() || Since;
+        const time = isKnownTime(since) ? `, from ${formatTime(since)}` : '';
         text = `${cause}Showing the last known state${time}.`;
     } else if (error) {
         text = `This page has not been updated since ${formatTime(error.since)}: ${error.message}`;
@@ -190,15 +212,45 @@ function Shortcuts() {
             <//>`}`;
 }
 
-const UnsavedChangesDialog = () => html`
-    <${Dialog} title="Discard unsaved changes?" onClose=${cancelNavigation}>
+/** A dialog that asks before something is lost. Without `confirm`, the user can only cancel. */
+const Question = ({title, cancel, confirm, onCancel, onConfirm, children}) => html`
+    <${Dialog} title=${title} onClose=${onCancel}>
         <div class="stack">
-            <p>Your changes will be lost if you leave this page.</p>
+            <p>${children}</p>
             <div class="actions">
-                <button type="button" onClick=${cancelNavigation}>Keep editing</button>
-                <button type="button" class="primary destructive" onClick=${confirmNavigation}>
-                    Discard changes
-                </button>
+                <button type="button" onClick=${onCancel}>${cancel}</button>
+                ${confirm && html`
+                    <button type="button" class="primary destructive" onClick=${onConfirm}>
+                        ${confirm}
+                    </button>`}
             </div>
         </div>
     <//>`;
+
+const OBSTACLES = {
+    change: {
+        title: 'Waiting for the agent',
+        text: 'The next page opens when your change has succeeded.',
+        cancel: 'Stay on this page',
+    },
+    secret: {
+        title: 'Leave this page?',
+        text: 'The web UI does not show the secret again.',
+        cancel: 'Stay on this page',
+        confirm: 'Leave',
+    },
+    draft: {
+        title: 'Discard unsaved changes?',
+        text: 'Your changes will be lost if you leave this page.',
+        cancel: 'Keep editing',
+        confirm: 'Discard changes',
+    },
+};
+
+function BlockedNavigation() {
+    const question = OBSTACLES[navigationObstacle()];
+    return question && html`
+        <${Question} ...${question} onCancel=${cancelNavigation} onConfirm=${confirmNavigation}>
+            ${question.text}
+        <//>`;
+}

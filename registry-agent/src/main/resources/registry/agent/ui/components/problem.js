@@ -14,7 +14,6 @@ import {checkLabel} from '../lib/history.js';
 import {html} from '../lib/html.js';
 import {instanceHref, nodeHref, serviceHref} from '../lib/router.js';
 import {checkStatus, problemStatus, SERF_HEALTH, urgency} from '../lib/status.js';
-import {refresh} from '../lib/store.js';
 import {serviceState} from '../lib/summary.js';
 import {Action} from './action.js';
 import {Copyable} from './copy.js';
@@ -176,10 +175,7 @@ const Advice = ({steps}) => steps.filter(step => isPastable(step.Command)).map(s
     </p>`);
 
 function DismissAction({problem}) {
-    const run = async () => {
-        await request('PUT', url`/v1/health/dismiss/${problem.ID}`);
-        refresh();
-    };
+    const run = () => request('PUT', url`/v1/health/dismiss/${problem.ID}`);
     return html`
         <${Action} label="Dismiss" run=${run}
             command=${() => `registry dismiss ${shellArgument(problem.ID)}`}>

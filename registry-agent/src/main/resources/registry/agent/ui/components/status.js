@@ -2,6 +2,7 @@
 import {url} from '../lib/api.js';
 import {capitalize, formatNumber} from '../lib/format.js';
 import {html} from '../lib/html.js';
+import {withStatus} from '../lib/search.js';
 import {STATUSES} from '../lib/status.js';
 
 function shapeOf(status) {
@@ -28,20 +29,26 @@ export const Status = ({status, labeled}) => html`
         <span class=${labeled ? null : 'visually-hidden'}>${capitalize(status)}</span>
     </span>`;
 
-/** Links that filter a list by status. `statuses` has one entry for each row. */
-export function StatusFilter({statuses, search, href}) {
-    const link = (query, label, count) => html`
-        <a href=${href + (query && url`?q=${query}`)} aria-current=${search === query || null}>
-            ${label} <span class="muted">${formatNumber(count)}</span>
-        </a>`;
-    const groups = Map.groupBy(statuses, status => status);
+/** Links that filter the results of a search by status. `rowsFor` runs a search. */
+export function StatusFilter({rowsFor, search, href}) {
+    const rows = rowsFor(withStatus(search));
+    const groups = Map.groupBy(rows, row => row.status);
+    const isCurrent = status => withStatus(search, status).split(' ').sort().join()
+        === search.trim().split(/\s+/).sort().join();
+    const link = (status, label, count = 0) => {
+        const query = withStatus(search, status);
+        return html`
+            <a href=${href + (query && url`?q=${query}`)} aria-current=${isCurrent(status) || null}>
+                ${label} <span class="muted">${formatNumber(count)}</span>
+            </a>`;
+    };
     return html`
         <nav class="status-filter" aria-label="Filter by status">
-            ${link('', 'All', statuses.length)}
-            ${STATUSES.filter(status => groups.has(status)).map(status => link(
-                `is:${status}`,
+            ${link(undefined, 'All', rows.length)}
+            ${STATUSES.filter(status => groups.has(status) || isCurrent(status)).map(status => link(
+                status,
                 html`<${Status} status=${status} labeled/>`,
-                groups.get(status).length,
+                groups.get(status)?.length,
             ))}
         </nav>`;
 }

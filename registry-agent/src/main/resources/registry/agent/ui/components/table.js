@@ -8,6 +8,9 @@ import {Status} from './status.js';
 
 const CHUNK_SIZE = 100;
 
+/** The order that the user has selected, by the labels of a table's columns. */
+const selectedSorts = new Map();
+
 const collator = new Intl.Collator('en', {numeric: true});
 
 /**
@@ -119,7 +122,10 @@ function sortRows(rows, {sortKey}, order) {
  * @param {function(object): string} props.rowKey
  */
 export function Table({name, columns, rows, rowKey}) {
-    const [sort, setSort] = useState({label: columns[0].label, order: 'ascending'});
+    const labels = columns.map(column => column.label).join();
+    const [sort, setSort] =
+        useState(selectedSorts.get(labels) ?? {label: columns[0].label, order: 'ascending'});
+    selectedSorts.set(labels, sort);
     const [limit, showMore] = useRowLimit(rows.length);
     const sortColumn = columns.find(column => column.label === sort.label);
     const sorted = useMemo(() => sortRows(rows, sortColumn, sort.order), [rows, sort]);

@@ -120,7 +120,7 @@ function visibleLanes(lanes, unknown, start, now) {
     return lanes.map(({label, periodsUntil, isMain}) => {
         const periods = markUnknown(periodsUntil(now), unknown)
             .filter(period => period.end > start)
-            .map(period => ({...period, start: Math.max(period.start, start)}));
+            .map(period => period.start < start ? {...period, start, isCut: true} : period);
         const rank = isMain ? -1 : urgency(mostUrgent(periods.map(period => period.status)));
         return {label, periods, isMain, rank};
     }).filter(lane => lane.periods.length > 0)
@@ -183,12 +183,13 @@ const RangePicker = ({range, onChange}) => html`
 const percentOf = (time, axis) => (time - axis.start) / axis.range * 100;
 
 function Bars({periods, axis}) {
-    const bar = ({status, text = status, start, end}) => {
+    const bar = ({status, text = status, start, end, isCut}) => {
         const width = Math.max(MIN_BAR_PERCENT, percentOf(end, axis) - percentOf(start, axis));
         const x = Math.min(percentOf(start, axis), 100 - width);
+        const from = `${isCut ? 'Before ' : ''}${formatTime(start)}`;
         return html`
             <rect class=${status} x="${x}%" width="${width}%" height="100%">
-                <title>${formatTime(start)} to ${formatTime(end)}: ${firstLine(text)}</title>
+                <title>${from} to ${formatTime(end)}: ${firstLine(text)}</title>
             </rect>`;
     };
     // Draw the most urgent periods last, so that they are on top.

@@ -56,13 +56,13 @@ export const aclHref = (kind, id) => `#/acls/${kind.plural}${id ? url`/${id}` : 
 
 export const aclPath = (kind, id) => `/v1/acl/${kind.singular}${id ? url`/${id}` : ''}`;
 
-/** Serializes a value for comparison, ignoring the order of its items and any empty items. */
+/** Serializes a value for comparison, ignoring the order of its items and any empty fields. */
 function canonical(value) {
     if (typeof value !== 'object' || value === null) {
         return value ? JSON.stringify(value) : '';
     }
     const parts = Array.isArray(value)
-        ? value.map(canonical)
+        ? value.map(item => `[${canonical(item)}]`)
         : Object.entries(value)
                 .map(([name, part]) => canonical(part) && `${name}:${canonical(part)}`);
     const text = parts.filter(Boolean).sort().join();
@@ -71,45 +71,94 @@ function canonical(value) {
 
 const differs = (one, other, field) => canonical(one[field]) !== canonical(other[field]);
 
-/** Returns the names of the fields that the user has edited. */
-export const editedFields = (base, draft) =>
-    Object.keys(draft).filter(field => differs(base, draft, field));
+/**
+ * @typedef {object} AclDraft
+ * @property {object} edits the fields that the user has set
+ * @property {object} base the stored values of these fields when the user started to edit them
+ * @property {string} [accessorId] the ID for a new token; see {@link createToken}
+ */
 
-/** Thrown when another client has changed a field that the user has also edited. */
-export class ConflictError extends Error {
-    constructor(current, fields) {
-        const values = fields.map(field => `${field}: ${display(current[field])}`).join('\n');
-        super('Not saved: another user changed the same fields. Save again to overwrite their '
-            + `changes. The current values are:\n${values}`);
-        this.current = current;
-    }
+/** Removes an object's links to deleted policies and roles, and updates the names in the others. */
+export function withCurrentLinks(object, lists) {
+    const links = Object.entries(lists).filter(([field]) => object[field]).map(([field, all]) => [
+        field,
+        object[field].flatMap(link => all.find(each => each.ID === link.ID) ?? [])
+            .map(({ID, Name}) => ({ID, Name})),
+    ]);
+    return {...object, ...Object.fromEntries(links)};
 }
 
-const display = value => typeof value === 'string' ? value : JSON.stringify(value ?? []);
+/**
+ * Applies a draft to the stored object.
+ *
+ * @param {AclDraft} draft
+ * @param {{Policies: object[], Roles: object[]}} lists all policies and roles
+ * @returns {{merged: object, edited: string[], conflicts: string[]}} the object to save, the fields
+ *     in which it differs from the stored one, and those of them that another client has changed
+ */
+export function mergeDraft(stored, draft, lists) {
+    const [current, base, edits] =
+        [stored, draft.base, draft.edits].map(object => withCurrentLinks(object, lists));
+    const edited = Object.keys(edits)
+        .filter(field => differs(base, edits, field) && differs(current, edits, field));
+    return {
+        merged: {...stored, ...Object.fromEntries(edited.map(field => [field, edits[field]]))},
+        edited,
+        conflicts: edited.filter(field => differs(current, base, field)),
+    };
+}
+
+async function fetchLinkLists() {
+    const [Policies, Roles] = await Promise.all([POLICY, ROLE].map(kind => getJson(kind.listPath)));
+    return {Policies, Roles};
+}
 
 /**
  * Saves the edited fields of an object and keeps the current value of all others, including
  * fields that this UI does not know. The API can only replace a whole object.
  *
- * @param {object} base the stored object on which the draft is based
- * @returns {Promise<object>} the stored object
- * @throws {ConflictError} if an edited field has changed since `base` was read
+ * @param {AclDraft} draft
+ * @throws {Error} if another client has changed an edited field
  */
-export async function saveEdits(kind, base, draft) {
-    const path = aclPath(kind, kind.idOf(base));
-    const current = await getJson(path);
-    const fields = editedFields(base, draft);
-    const conflicts =
-        fields.filter(field => differs(current, base, field) && differs(current, draft, field));
+export async function saveDraft(kind, id, draft) {
+    const lists = await fetchLinkLists();
+    const {merged, conflicts} = mergeDraft(await getJson(aclPath(kind, id)), draft, lists);
     if (conflicts.length > 0) {
-        throw new ConflictError(current, conflicts);
+        throw new Error(`Not saved, because another client has changed ${conflicts.join(', ')}.`);
     }
-    const response = await putJson(path, withEdits(current, base, draft));
-    return response.json();
+    await putJson(aclPath(kind, id), merged);
 }
 
-/** Returns `target` with the user's edits applied. */
-export function withEdits(target, base, draft) {
-    const edits = editedFields(base, draft).map(field => [field, draft[field]]);
-    return {...target, ...Object.fromEntries(edits)};
+/**
+ * Creates an object, and returns it as stored.
+ *
+ * @param {AclDraft} draft
+ */
+export async function createObject(kind, {edits, accessorId}) {
+    const object = withCurrentLinks(edits, await fetchLinkLists());
+    return kind === TOKEN ? createToken(object, accessorId) : putJson(aclPath(kind), object);
+}
+
+/**
+ * Creates a token. The UI chooses the accessor ID, so that a retry after a lost response returns
+ * the token of the first attempt instead of creating another one.
+ */
+const createToken = (token, AccessorID) => putJson(aclPath(TOKEN), {...token, AccessorID})
+    .catch(async error => {
+        const created = error.status && await getJson(aclPath(TOKEN, AccessorID)).catch(() => null);
+        return created || Promise.reject(error);
+    });
+
+/** Returns a random UUID. `crypto.randomUUID` is not available over plain HTTP. */
+export const randomId = () => 'xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx'
+    .replace(/x/g, () => (crypto.getRandomValues(new Uint8Array(1))[0] % 16).toString(16));
+
+/** Returns whether a token has permissions from an object, which may be the token itself. */
+export function grantsTo(token, kind, id, roles) {
+    const hasLink = links => (links ?? []).some(link => link.ID === id);
+    if (kind === POLICY) {
+        const ownRoles = roles.filter(role => token.Roles?.some(link => link.ID === role.ID));
+        return [token, ...ownRoles].some(holder => hasLink(holder.Policies));
+    }
+    return kind === ROLE ? hasLink(token.Roles) : token.AccessorID === id;
 }

@@ -3,7 +3,13 @@ import {baseUrl, remoteDatacenter} from './config.js';
 import {storedToken} from './token.js';
 
 const TOKEN_HEADER = 'X-Consul-Token';
-const REQUEST_TIMEOUT_MILLIS = 8_000;
+const POLL_TIMEOUT_MILLIS = 8_000;
+
+/** Longer than the agent waits for a leader, so that its own error arrives first. */
+const REQUEST_TIMEOUT_MILLIS = 20_000;
+
+/** The statuses with which a reverse proxy reports that it got no response from the agent. */
+const GATEWAY_ERRORS = [502, 504];
 
 /** Carries status 401 or 404 in a successful response, which the browser does not log. */
 const STATUS_HEADER = 'X-Registry-Status';
@@ -30,7 +36,7 @@ export function absoluteUrl(path) {
 }
 
 /** Returns whether ACLs removed items from a response. */
-export const isFiltered = response => response.headers.has('X-Consul-Results-Filtered-By-ACLs');
+const isFiltered = response => response.headers.has('X-Consul-Results-Filtered-By-ACLs');
 
 const statusOf = response => Number(response.headers.get(STATUS_HEADER) ?? response.status);
 
@@ -43,37 +49,60 @@ export class ApiError extends Error {
     }
 }
 
+/** A request without a response. */
+class ConnectionError extends Error {
+    constructor(method, cause) {
+        const failure = cause?.name === 'TimeoutError'
+            ? 'The agent did not respond in time.'
+            : 'The connection to the agent failed.';
+        const advice = method === 'GET'
+            ? 'Check that the agent is running, and try again.'
+            : 'The change may still have been made. Check that before you try again.';
+        super(`${failure} ${advice}`, {cause});
+    }
+}
+
 /**
- * Sends a request to the agent.
+ * Sends a request to the agent, and reads the whole response.
  *
- * @param {{body?: string, signal?: AbortSignal, token?: string}} options
- * @returns {Promise<Response>} a successful response
+ * @param {{body?: string, signal?: AbortSignal, token?: string}} options `signal` replaces the
+ *     default timeout
+ * @returns {Promise<{text: string, filtered: boolean}>} a successful response
  * @throws {ApiError} if the response has an error status
+ * @throws {ConnectionError} if the connection fails or the request times out
  */
-export async function request(method, path, {body, signal, token = storedToken()} = {}) {
+export async function request(method, path, options = {}) {
+    const {body, token = storedToken()} = options;
     const headers = {
         'X-Registry-Path': 'exact',
         [STATUS_HEADER]: 'header',
         ...(token && {[TOKEN_HEADER]: token}),
     };
+    const fail = cause => Promise.reject(new ConnectionError(method, cause));
     const response = await fetch(absoluteUrl(path), {
         method,
         body,
-        signal,
+        signal: options.signal ?? AbortSignal.timeout(REQUEST_TIMEOUT_MILLIS),
         headers,
         cache: 'no-store',
         redirect: 'error',
-    });
-    if (!response.ok || response.headers.has(STATUS_HEADER)) {
-        throw new ApiError(response, await response.text());
+    }).catch(fail);
+    const text = await response.text().catch(fail);
+    if (GATEWAY_ERRORS.includes(response.status)) {
+        throw new ConnectionError(method);
     }
-    return response;
+    if (!response.ok || response.headers.has(STATUS_HEADER)) {
+        throw new ApiError(response, text);
+    }
+    return {text, filtered: isFiltered(response)};
 }
 
-/** Returns a signal that aborts with the given signal or after the request timeout. */
+/** Returns a signal for a background request, which aborts with `signal` or after a timeout. */
 export const withTimeout = signal =>
-    AbortSignal.any([signal, AbortSignal.timeout(REQUEST_TIMEOUT_MILLIS)]);
+    AbortSignal.any([signal, AbortSignal.timeout(POLL_TIMEOUT_MILLIS)]);
 
-export const getJson = async (path, options) => (await request('GET', path, options)).json();
+export const getJson = async (path, options) =>
+    JSON.parse((await request('GET', path, options)).text);
 
-export const putJson = (path, value) => request('PUT', path, {body: JSON.stringify(value)});
+export const putJson = async (path, value) =>
+    JSON.parse((await request('PUT', path, {body: JSON.stringify(value)})).text);

@@ -21,6 +21,11 @@ export const config = {
     ...(remoteDatacenter && {datacenter: remoteDatacenter, readOnly: true}),
 };
 
+/** Replaces the current page with a page of another datacenter. */
+export function redirectToDatacenter(dc, hash) {
+    location.replace(`?${new URLSearchParams({dc})}${hash}`);
+}
+
 /** Loads the current page for another datacenter. */
 export function selectDatacenter(dc) {
     location.search = new URLSearchParams({dc});

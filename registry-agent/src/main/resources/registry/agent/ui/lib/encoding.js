@@ -18,8 +18,20 @@ export function decodeUtf8(bytes) {
     }
 }
 
-/** Converts line endings back to CRLF if `original` uses only CRLF. A textarea returns LF. */
-export function withLineEndingsOf(original, text) {
-    const usesOnlyCrlf = original.includes('\r\n') && !/(^|[^\r])\n/.test(original);
-    return usesOnlyCrlf ? text.replace(/\r?\n/g, '\r\n') : text;
+/** Returns a KV value as text, or null if it is binary. */
+export const decodeText = bytes => bytes.includes(0) ? null : decodeUtf8(bytes);
+
+/** Restores CRLF line endings if `original` has them. A textarea returns only LF. */
+export const withLineEndingsOf = (original, text) =>
+    original.includes('\r\n') ? text.replaceAll('\n', '\r\n') : text;
+
+/** Returns why editing a text in a textarea would also change other parts of it, or ''. */
+export const whyNotEditable = text => withLineEndingsOf(text, text.replace(/\r\n?/g, '\n')) === text
+    ? ''
+    : 'Read-only: a text field cannot keep mixed line endings or a lone carriage return.';
+
+/** Returns the number of the first line in which two texts differ. */
+export function firstDifferentLine(one, other) {
+    const [lines, otherLines] = [one, other].map(text => text.split('\n'));
+    return 1 + [...lines, undefined].findIndex((line, position) => line !== otherLines[position]);
 }

@@ -5,6 +5,9 @@
 const INVISIBLE_CHARACTERS =
     /[\0-\x08\x0b-\x1f\x7f-\x9f\u061c\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g;
 
+/** A joiner between non-ASCII characters is part of the spelling, as in Persian or in an emoji. */
+const JOINED = /^[^\p{ASCII}\p{Cc}\p{Cf}][\u200c\u200d][^\p{ASCII}\p{Cc}\p{Cf}]$/u;
+
 const MAX_LINE_LENGTH = 300;
 const MAX_TEXT_LENGTH = 100_000;
 
@@ -20,7 +23,8 @@ const visibleSymbol = character =>
 export const sanitize = text => String(text ?? '')
     .replace(/\x1b\[[\d;]*m/g, '')
     .replace(/\r\n?/g, '\n')
-    .replace(INVISIBLE_CHARACTERS, visibleSymbol);
+    .replace(INVISIBLE_CHARACTERS, (character, position, all) =>
+        JOINED.test(all.slice(position - 1, position + 2)) ? character : visibleSymbol(character));
 
 /** Returns the first non-blank line of untrusted text, sanitized and truncated. */
 export function firstLine(text) {

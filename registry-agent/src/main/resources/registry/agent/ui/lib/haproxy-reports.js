@@ -1,12 +1,11 @@
 // Parses the status reports that registry-haproxy publishes in the KV store.
 import {decodeBase64, decodeUtf8} from './encoding.js';
-import {mostUrgent} from './status.js';
+import {mostUrgent, problemStatus} from './status.js';
 import {query} from './store.js';
 import {
     affects,
     confirmed,
     problemsOf,
-    serviceHealth,
     serviceState,
     worstStatus,
 } from './summary.js';
@@ -82,7 +81,7 @@ function parseWithin(remaining, value) {
         : json;
 }
 
-function parseReport({Key, Value, Session}, remaining) {
+function parseReport({Key, Value, Session, ModifyIndex}, remaining) {
     const json = parseWithin(remaining, Value);
     const report = conform(REPORT_TEMPLATE, json);
     const node = report.node || Key.split('/')[1];
@@ -91,6 +90,7 @@ function parseReport({Key, Value, Session}, remaining) {
         node,
         services: report.services.map(backend => ({...backend, node})),
         key: Key,
+        index: ModifyIndex,
         // registry-haproxy holds a lock on its report for as long as it runs.
         running: Boolean(Session),
         expiringCertificates: Object.entries(Object(json?.expiringCertificates)),
@@ -134,7 +134,7 @@ export function impairedService({service, datacenter}) {
 export function backendStatus(backend) {
     const {node, service, datacenter, up, failedPercent} = backend;
     const status = confirmed(mostUrgent([
-        datacenter ? 'passing' : serviceHealth(service).status,
+        datacenter ? 'passing' : problemStatus(serviceState(service)),
         worstStatus(problemsOf('haproxy', node).filter(problem => affects(problem, service))),
     ]));
     if (up === 0 || failedPercent > 0 || differsFromCatalog(backend)) {

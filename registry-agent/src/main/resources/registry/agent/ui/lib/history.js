@@ -1,5 +1,5 @@
 // Interprets the entries of /v1/health/history. All lists of changes are ordered newest first.
-import {capitalize} from './format.js';
+import {capitalize, MINUTE} from './format.js';
 import {
     combinedStatus,
     countedAs,
@@ -22,6 +22,12 @@ const NO_LEADER = {status: 'unknown', text: 'No leader, so health was not record
 /** The minimum number of consecutive routine changes that are collapsed into one group. */
 const MIN_COLLAPSED_CHANGES = 3;
 
+/** The minimum number of services entering the same state that are collapsed into one group. */
+const MIN_COLLAPSED_STATES = 10;
+
+/** The maximum time that a collapsed group spans, and that a routine first result may take. */
+const MAX_COLLAPSED_MILLIS = MINUTE;
+
 export const isElection = change => change.CheckID === LEADER_ELECTION;
 
 export const isLeaderlessChange = change => change.CheckID === CLUSTER_LEADER;
@@ -34,16 +40,22 @@ export const isRegistrationChange = change => !change.CheckID;
 export const isNodeJoin = change =>
     change.CheckID === SERF_HEALTH && !change.From && change.To === 'passing';
 
-export const changeTerms = change => [
-    change.Node,
-    change.Name,
-    change.CheckID,
-    change.ServiceID,
-    change.ServiceName,
-    change.Output,
-    `is:${describeChange(change).status}`,
-    `node:${change.Node}`,
-];
+export function searchableChange(change) {
+    const {Node, Name, CheckID, ServiceID, ServiceName} = change;
+    const {status, text} = describeChange(change);
+    const check = ServiceID ? checkLabel(change) : showsCheckName(change) && Name;
+    const isOutputShown = CheckID !== SERF_HEALTH;
+    return {
+        text: [Node, ServiceID, ServiceName, check, isOutputShown && change.Output],
+        labels: text,
+        is: status,
+        node: Node,
+    };
+}
+
+/** Returns whether the row of a change names a node check. */
+export const showsCheckName = change => Boolean(change.Node)
+    && change.CheckID !== SERF_HEALTH && !isElection(change) && !isLeaderlessChange(change);
 
 /**
  * Returns the label of an instance's check, or '' for a registration or maintenance. The unnamed
@@ -98,23 +110,26 @@ export function describeChange(change) {
 const instanceKey = change => `${change.Node}\n${change.ServiceID}`;
 const checkKey = change => `${change.Node}\n${change.CheckID}`;
 
+const newestFirst = (one, other) => Date.parse(other.Time) - Date.parse(one.Time);
+const areClose = (one, other) => Math.abs(newestFirst(one, other)) <= MAX_COLLAPSED_MILLIS;
+
 /**
  * Returns the routine changes: registrations, deregistrations, node joins, and the first result of
- * a new instance's check if that result is passing.
+ * a new instance's check if that result is passing and follows the registration closely.
  */
 function routineChanges(changes) {
     const routine = new Set();
-    const checksSinceRegistration = new Map();
+    const registrations = new Map();
     for (const change of changes.toReversed()) {
-        const seenChecks = checksSinceRegistration.get(instanceKey(change));
+        const {registration, seenChecks} = registrations.get(instanceKey(change)) ?? {};
         if (isRegistrationChange(change)) {
-            checksSinceRegistration.set(instanceKey(change), new Set());
+            registrations.set(instanceKey(change), {registration: change, seenChecks: new Set()});
             routine.add(change);
         } else if (isNodeJoin(change)) {
             routine.add(change);
         } else if (seenChecks && !seenChecks.has(change.CheckID)) {
             seenChecks.add(change.CheckID);
-            if (change.To === 'passing') {
+            if (change.To === 'passing' && areClose(change, registration)) {
                 routine.add(change);
             }
         }
@@ -143,8 +158,9 @@ export function groupChanges(changes) {
         const last = groups.findLast(group => isStateChange(group.changes[0]) === isState);
         const isSameCheck =
             last && !isElection(change) && checkKey(last.changes[0]) === checkKey(change);
-        const continuesGroup = last?.routine === routine
-            && (isState ? isRecoveryFrom(last, change) : routine || isSameCheck);
+        const continuesGroup = routine
+            ? last?.routine && areClose(last.changes[0], change)
+            : last && !last.routine && (isState ? isRecoveryFrom(last, change) : isSameCheck);
         if (continuesGroup) {
             last.changes.push(change);
         } else {
@@ -152,13 +168,31 @@ export function groupChanges(changes) {
         }
     }
     // The history is in the order of recording, but an agent can report a change long after it.
-    const newestFirst = (one, other) => Date.parse(other.Time) - Date.parse(one.Time);
     groups.filter(group => group.routine).forEach(group => group.changes.sort(newestFirst));
-    return groups
+    return collapseStates(groups
         .flatMap(group => group.routine && group.changes.length < MIN_COLLAPSED_CHANGES
             ? group.changes.map(change => ({routine: false, changes: [change]}))
             : group)
-        .sort((one, other) => newestFirst(one.changes[0], other.changes[0]));
+        .sort((one, other) => newestFirst(one.changes[0], other.changes[0])));
+}
+
+/** Collapses many services that enter the same state together, which would bury the cause. */
+function collapseStates(groups) {
+    const runs = [];
+    for (const group of groups) {
+        const [change] = group.changes;
+        const first = runs.at(-1)?.[0].changes[0];
+        const continuesRun = first && isStateChange(first) && isStateChange(change)
+            && first.To === change.To && areClose(first, change);
+        if (continuesRun) {
+            runs.at(-1).push(group);
+        } else {
+            runs.push([group]);
+        }
+    }
+    return runs.flatMap(run => run.length < MIN_COLLAPSED_STATES
+        ? run
+        : {routine: true, changes: run.flatMap(group => group.changes).sort(newestFirst)});
 }
 
 /**
@@ -210,8 +244,8 @@ export function leaderlessPeriods(history) {
         : []);
 }
 
-/** Replaces the parts of the periods that overlap a period without a leader with "unknown". */
-export const markUnknown = (periods, leaderless) => leaderless.reduce(
+/** Replaces the parts of the periods that overlap a gap with "unknown". A gap may have a `text`. */
+export const markUnknown = (periods, gaps) => gaps.reduce(
     (marked, gap) => marked.flatMap(period => gap.start >= period.end || gap.end <= period.start
         ? period
         : split(period, gap)),
@@ -220,7 +254,12 @@ export const markUnknown = (periods, leaderless) => leaderless.reduce(
 
 const split = (period, gap) => [
     {...period, start: gap.end},
-    {...NO_LEADER, start: Math.max(period.start, gap.start), end: Math.min(period.end, gap.end)},
+    {
+        status: 'unknown',
+        text: gap.text ?? NO_LEADER.text,
+        start: Math.max(period.start, gap.start),
+        end: Math.min(period.end, gap.end),
+    },
     {...period, end: gap.start},
 ].filter(part => part.start < part.end);
 
@@ -259,7 +298,7 @@ export function statusPeriods(changes, checks, now) {
     let statuses = new Map(checks?.map(check => [check.CheckID, check.Status]));
     let end = now;
     const periods = [];
-    const addPeriod = start => {
+    const addPeriod = (start, change) => {
         if (exists && start < end) {
             const status = combinedStatus(
                 [...statuses].map(([CheckID, Status]) => ({CheckID, Status})),
@@ -269,12 +308,13 @@ export function statusPeriods(changes, checks, now) {
             } else {
                 periods.push({status, start, end});
             }
+            periods.at(-1).text = withReason(status, change?.To === status && change.Output);
         }
         // The agents' clocks can differ, so a change can have a later time than its successor.
         end = Math.min(end, start);
     };
     changes.forEach((change, position) => {
-        addPeriod(Date.parse(change.Time));
+        addPeriod(Date.parse(change.Time), change);
         if (isRegistrationChange(change)) {
             exists = !change.To;
             statuses = lastRecordedStatuses(exists ? changes.slice(position + 1) : []);

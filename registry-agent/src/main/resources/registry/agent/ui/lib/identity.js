@@ -1,9 +1,9 @@
 // The signed-in ACL token.
 import {getJson} from './api.js';
 import {config} from './config.js';
-import {isEditing} from './router.js';
+import {discardDraft} from './draft.js';
 import {healthSummary, query, reset} from './store.js';
-import {connectTabs, offerToken, removeTokenFromAllTabs, storedToken, storeToken} from './token.js';
+import {connectTabs, removeTokenFromAllTabs, setTokenInAllTabs, storedToken} from './token.js';
 
 const TOKEN_SELF = '/v1/acl/token/self?stale';
 
@@ -25,7 +25,7 @@ export function areAclsEnabled() {
     return Boolean(data) || error?.status === 403;
 }
 
-/** Returns whether the signed-in token has expired or was deleted. */
+/** Returns whether the signed-in token has expired or does not exist in this datacenter. */
 export const isTokenInvalid = () => isSignedIn() && query(TOKEN_SELF).error?.status === 403;
 
 /** Returns whether ACLs hide part of the cluster's health from a user who is signed out. */
@@ -40,6 +40,10 @@ export const tokenName = token => token.Description || `Token ${token.AccessorID
  * @throws {Error} if the token does not exist or cannot be verified
  */
 export async function signIn(secret) {
+    if (/[^ -~]/.test(secret)) {
+        throw new Error('The token contains a typographic or invisible character. '
+            + 'Copy the secret ID again, without quotation marks.');
+    }
     try {
         await getJson(TOKEN_SELF, {token: secret});
     } catch (error) {
@@ -49,28 +53,20 @@ export async function signIn(secret) {
             : error;
     }
     switchToken(secret);
-    offerToken();
 }
 
-/** Signs out in all tabs. */
+/** Signs out in all tabs, and discards their drafts. */
 export function signOut() {
     removeTokenFromAllTabs();
+    discardDraft();
     reset();
 }
 
-/** Changes the token of this tab only. An empty secret selects the anonymous token. */
+/** Changes the token of all tabs. An empty secret selects the anonymous token. */
 export function switchToken(secret) {
-    storeToken(secret);
+    setTokenInAllTabs(secret);
     reset();
 }
 
-/** Makes this tab use the token of another tab while it has no valid token of its own. */
-export function shareSignIn() {
-    const onOffer = secret => {
-        // Switching the token reloads the page's data, which would discard unsaved changes.
-        if ((!isSignedIn() || isTokenInvalid()) && secret !== storedToken() && !isEditing()) {
-            switchToken(secret);
-        }
-    };
-    connectTabs({onOffer, onSignOut: reset});
-}
+/** Makes this tab follow the sign-ins and sign-outs of the other tabs. */
+export const shareSignIn = () => connectTabs({onChange: reset, onSignOut: discardDraft});

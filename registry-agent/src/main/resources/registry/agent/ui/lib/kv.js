@@ -5,6 +5,9 @@ import {shellArgument} from './format.js';
 /** The characters that the agent accepts in a path. */
 const PRINTABLE = /^[ \p{L}\p{M}\p{N}\p{P}\p{S}]+$/u;
 
+const CHANGED_MEANWHILE = 'Nothing was changed, because the key has a newer version than the one '
+    + 'that you saw. Review it, and try again.';
+
 /**
  * Returns `registry kv SUBCOMMAND KEY REST…`, or an empty string if the CLI cannot address the key
  * or prefix. The CLI removes a leading slash, so it would take the prefix "/" for the whole store.
@@ -13,6 +16,10 @@ export const kvCommand = (subcommand, key, ...rest) =>
     PRINTABLE.test(key) && !/\/\/|\/\.\.?(\/|$)/.test(`/${key}`)
         ? ['registry kv', subcommand, shellArgument(key), ...rest].join(' ')
         : '';
+
+/** Returns the command that deletes one version of a key. */
+export const deleteKeyCommand = (key, index) =>
+    kvCommand(`delete -cas -modify-index=${index}`, key);
 
 /**
  * Runs one KV operation as a transaction. Unlike the path of a KV request, a transaction can
@@ -28,7 +35,8 @@ export async function kvTransaction(operation) {
         await request('PUT', '/v1/txn', {body});
     } catch (error) {
         if (error.status === 409) {
-            error.message = JSON.parse(error.message).Errors.map(each => each.What).join('; ');
+            const reason = JSON.parse(error.message).Errors.map(each => each.What).join('; ');
+            error.message = reason.endsWith('index is stale') ? CHANGED_MEANWHILE : reason;
         }
         throw error;
     }

@@ -1,8 +1,8 @@
 // Checks the permissions of the current token.
 import {useEffect, useState} from '../vendor/preact.js';
-import {request} from './api.js';
-import {areAclsDisabled, currentToken} from './identity.js';
-import {healthSummary} from './store.js';
+import {request, withTimeout} from './api.js';
+import {areAclsDisabled} from './identity.js';
+import {aclIndex, healthSummary} from './store.js';
 import {storedToken} from './token.js';
 
 /**
@@ -15,17 +15,18 @@ import {storedToken} from './token.js';
 export function usePermission(resource, access, name = '') {
     const [allowed, setAllowed] = useState();
     const disabled = areAclsDisabled();
-    const token = [storedToken(), currentToken()?.ModifyIndex];
     useEffect(() => {
         if (disabled) {
             return undefined;
         }
         const controller = new AbortController();
         const body = JSON.stringify([{Resource: resource, Segment: name, Access: access}]);
-        request('POST', '/v1/internal/acl/authorize', {body, signal: controller.signal})
-            .then(response => response.json())
-            .then(([{Allow}]) => setAllowed(Allow), () => setAllowed(undefined));
+        const signal = withTimeout(controller.signal);
+        request('POST', '/v1/internal/acl/authorize', {body, signal})
+            .then(({text}) => JSON.parse(text)[0].Allow)
+            .catch(() => undefined)
+            .then(result => controller.signal.aborted || setAllowed(result));
         return () => controller.abort();
-    }, [resource, access, name, disabled, healthSummary()?.Leader, ...token]);
+    }, [resource, access, name, disabled, healthSummary()?.Leader, storedToken(), aclIndex()]);
     return disabled || allowed;
 }

@@ -1,11 +1,13 @@
 // Maps the URL fragment to a route, and guards against navigating away from unsaved changes.
 import {useLayoutEffect} from '../vendor/preact.js';
 import {url} from './api.js';
+import {discardDraft, draftPath, onDraftChange} from './draft.js';
 
 /** The fragment of the displayed page. It differs from the URL while a navigation is blocked. */
 let displayedHash = location.hash;
 
-let hasUnsavedChanges = false;
+let pendingChanges = 0;
+let showsSecret = false;
 let listener = () => {};
 
 export const serviceHref = name => url`#/services/${name}`;
@@ -32,10 +34,18 @@ function decode(segment) {
 export function currentRoute() {
     const path = pathOf(displayedHash);
     const [section, ...segments] = path.split('/').map(decode);
-    // A key is a single parameter, even if its slashes are not encoded.
-    const isKey = ['kv', 'key'].includes(section) && segments.length > 0;
     const search = new URLSearchParams(displayedHash.match(/\?.*/s)?.[0]).get('q') ?? '';
-    return {path, section, params: isKey ? [segments.join('/')] : segments, search};
+    return {path, section, params: paramsOf(section, segments), search};
+}
+
+function paramsOf(section, segments) {
+    if (!['kv', 'key'].includes(section) || segments.length === 0) {
+        return segments;
+    }
+    // A key is a single parameter, even if its slashes are not encoded.
+    const name = segments.join('/');
+    // Without its last slash, the prefix of a folder would also match the folder's siblings.
+    return [section === 'kv' && /[^/]$/.test(name) ? `${name}/` : name];
 }
 
 /** Sets the function that is called when the route changes or a navigation is blocked. */
@@ -50,45 +60,81 @@ export function setSearch(search) {
     listener();
 }
 
-/** Navigates without the check for unsaved changes, for example after saving them. */
+/** Navigates without asking, for example after saving. */
 export function navigate(hash) {
-    hasUnsavedChanges = false;
     location.hash = hash;
+    confirmNavigation();
 }
 
-/** Makes navigation require a confirmation while `unsaved` is true. */
-export function useUnsavedChanges(unsaved) {
+/** Makes navigation require a confirmation, because the page shows a secret only once. */
+export function useSecretGuard() {
     useLayoutEffect(() => {
-        hasUnsavedChanges = unsaved;
+        showsSecret = true;
         return () => {
-            hasUnsavedChanges = false;
+            showsSecret = false;
         };
-    }, [unsaved]);
+    }, []);
 }
 
-export const isEditing = () => hasUnsavedChanges;
+/**
+ * Sends a change, and delays any navigation until it has succeeded. A failure cancels the
+ * navigation, so that the user sees the error.
+ */
+export async function holdNavigation(send) {
+    pendingChanges++;
+    try {
+        await send();
+    } catch (error) {
+        cancelNavigation();
+        throw error;
+    } finally {
+        pendingChanges--;
+        continueNavigation();
+    }
+}
 
-export const isNavigationBlocked = () =>
-    hasUnsavedChanges && pathOf(location.hash) !== pathOf(displayedHash);
+/** The draft survives a visit to the sign-in page, because saving it may need another token. */
+const leavesDraft = () =>
+    draftPath() !== undefined && ![draftPath(), 'sign-in'].includes(pathOf(location.hash));
 
-/** Completes a blocked navigation, which discards the unsaved changes. */
+/** @returns {'change'|'secret'|'draft'|undefined} what blocks a navigation, if there is one */
+export function navigationObstacle() {
+    if (pathOf(location.hash) === pathOf(displayedHash)) {
+        return undefined;
+    }
+    if (pendingChanges > 0) {
+        return 'change';
+    }
+    if (showsSecret) {
+        return 'secret';
+    }
+    return leavesDraft() ? 'draft' : undefined;
+}
+
+/** Completes a navigation even if it is blocked. Leaving an editor discards its draft. */
 export function confirmNavigation() {
+    if (leavesDraft()) {
+        discardDraft();
+    }
     displayedHash = location.hash;
     listener();
 }
 
 /** Restores the URL of the displayed page if a navigation is blocked. */
 export function cancelNavigation() {
-    if (isNavigationBlocked()) {
+    if (navigationObstacle()) {
         history.pushState(null, '', displayedHash);
         listener();
     }
 }
 
-addEventListener('hashchange', () => isNavigationBlocked() ? listener() : confirmNavigation());
+const continueNavigation = () => navigationObstacle() ? listener() : confirmNavigation();
+
+addEventListener('hashchange', continueNavigation);
+onDraftChange(continueNavigation);
 
 addEventListener('beforeunload', event => {
-    if (hasUnsavedChanges) {
+    if (draftPath() !== undefined || showsSecret) {
         event.preventDefault();
     }
 });

@@ -1,24 +1,72 @@
+// @ts-check
 // The query syntax of the search field.
 
+/** @typedef {string | number | false | null | undefined | TermList} Terms */
+/** @typedef {Terms[]} TermList */
+
 /**
- * Returns whether the terms contain every word of the query, and none of the words that start
- * with a minus sign. Callers include qualified terms such as "is:critical" and "tag:blue".
+ * What a search can find in a row.
  *
- * @param {string} search
- * @param {...*} terms strings, or nested arrays of strings
+ * @typedef {object} Searchable
+ * @property {Terms} text what the row shows. A word matches any part of it.
+ * @property {Terms} [labels] what the UI writes in many rows. Only a whole word matches it, so that
+ *     "pass" finds the service "passport" and not every passing service.
+ * @property {string} [is] the row's status, which is also a label
+ * @property {Terms} [tag]
+ * @property {Terms} [node]
  */
-export function matches(search, ...terms) {
-    const words = search.toLowerCase().split(/\s+/).filter(Boolean);
-    if (words.length === 0) {
-        return true;
-    }
-    const text = terms.flat(Infinity).join('\n').toLowerCase();
-    return words.every(word =>
-        /^-./.test(word) ? !text.includes(word.slice(1)) : text.includes(word));
+
+/** The words of the health summary for the statuses. */
+const STATUS_ALIASES = new Map([
+    ['critical', 'down'],
+    ['warning', 'degraded'],
+    ['passing', 'healthy'],
+]);
+
+/** @type {(terms: Terms) => string[]} */
+const flatten = terms => Array.isArray(terms)
+    ? terms.flatMap(flatten)
+    : [String(terms || '').toLowerCase()];
+
+/** @param {string} search */
+const wordsOf = search => search.split(/\s+/).filter(Boolean);
+
+/**
+ * @param {string} word in lowercase
+ * @param {Searchable} row
+ */
+function hasWord(word, {text, labels, is, tag, node}) {
+    const [, qualifier, value] = /^(is|tag|node):(.*)/.exec(word) ?? [];
+    const qualified = {is: [is, STATUS_ALIASES.get(is ?? '')], tag, node}[qualifier];
+    return flatten(text).some(term => term.includes(word))
+        || flatten([labels, is]).some(label => label.split(/[\s,:()]+/).includes(word))
+        || (qualified !== undefined && flatten(qualified).some(term => term.startsWith(value)));
 }
 
-export const tagTerms = tags => (tags ?? []).map(tag => `tag:${tag}`);
+/**
+ * Returns whether a row has every word of the query, and none of those that start with a minus.
+ *
+ * @param {string} search
+ * @param {Searchable} row
+ */
+export const matches = (search, row) => wordsOf(search.toLowerCase())
+    .every(word => /^-./.test(word) ? !hasWord(word.slice(1), row) : hasWord(word, row));
 
-/** Returns the non-empty entries of service or node metadata as "key=value". */
+/**
+ * Replaces the status filter of a query, and keeps its other words.
+ *
+ * @param {string} search
+ * @param {string} [status] the new status, or undefined for all
+ */
+export const withStatus = (search, status) => [
+    ...wordsOf(search).filter(word => !/^-?is:/i.test(word)),
+    ...(status ? [`is:${status}`] : []),
+].join(' ');
+
+/**
+ * Returns the non-empty entries of service or node metadata as "key=value".
+ *
+ * @param {Record<string, string> | null} meta
+ */
 export const metaTerms = meta =>
     Object.entries(meta ?? {}).filter(([, value]) => value).map(entry => entry.join('='));

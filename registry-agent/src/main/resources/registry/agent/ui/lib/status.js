@@ -17,7 +17,7 @@ const STATUS_BY_HEALTH_STATE = {
     flapping: 'warning',
     degraded: 'warning',
     maintenance: 'maintenance',
-    unknown: 'unknown',
+    healthy: 'passing',
 };
 
 export const isMaintenanceCheck = checkId =>
@@ -38,7 +38,8 @@ export const combinedStatus = checks =>
     PRECEDENCE.find(status => checks.some(check => checkStatus(check) === status)) ?? 'passing';
 
 /** Returns the status of a summary, problem or service state, or "passing" for undefined. */
-export const problemStatus = problem => STATUS_BY_HEALTH_STATE[problem?.State] ?? 'passing';
+export const problemStatus = problem =>
+    problem ? STATUS_BY_HEALTH_STATE[problem.State] ?? 'unknown' : 'passing';
 
 /** Returns a sort key that puts the most urgent status first. */
 export const urgency = status => STATUSES.indexOf(status);

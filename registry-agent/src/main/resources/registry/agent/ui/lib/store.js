@@ -3,13 +3,14 @@
 // A browser allows only six connections per host for all of its tabs, so the UI cannot run one
 // blocking query per resource. Instead, one loop repeats these steps:
 //
-// 1. Wait, with a blocking query, until the index of the catalog, KV store or sessions changes.
-// 2. Fetch each watched path whose index has changed.
+// 1. Wait, with a blocking query, until the catalog, KV store, sessions or ACLs change.
+// 2. Fetch each watched path whose index has changed. After a change to the ACLs, fetch all paths,
+//    because the token's permissions may have changed.
 //
 // Paths that those indexes do not cover are polled. The health summary has its own loop, because it
 // must report a lost quorum while other requests still wait for a leader. A hidden or paused tab
 // sends no requests.
-import {getJson, isFiltered, request, withParameter, withTimeout} from './api.js';
+import {getJson, request, withParameter, withTimeout} from './api.js';
 
 const POLL_INTERVAL_MILLIS = 5_000;
 const AGENT_UNREACHABLE = 'The agent that serves this page is not responding';
@@ -20,7 +21,7 @@ const AGENT_UNREACHABLE = 'The agent that serves this page is not responding';
  * @property {boolean} [filtered] whether ACLs removed items from the response
  * @property {{message: string, status?: number, since: number}} [error] the current failure.
  *     Unless access was denied, `data` is still the last successful response.
- * @property {number} [index] the index at which a watched path was fetched
+ * @property {string} [index] the indexes at which a watched path was fetched
  */
 
 /** @type {Map<string, Result>} */
@@ -37,6 +38,7 @@ let indexes = {};
 let summary;
 let leaderSeenAt = 0;
 let paused = false;
+let resetCount = 0;
 let listener = () => {};
 
 /** @returns {Result} the latest result for a subscribed path */
@@ -55,6 +57,15 @@ export const lastLeaderContact = () => leaderSeenAt;
 export const staleDataError = () =>
     watchedPaths.map(path => query(path).error).find(error => error && error.status !== 403);
 
+/** Returns the index of the latest change to a token, policy or role, if it is known. */
+export const aclIndex = () => indexes.ACL;
+
+/** Returns the index of the latest change to the KV store, if it is known. */
+export const keysIndex = () => indexes.Keys;
+
+/** Returns a number that changes whenever the token does. */
+export const tokenGeneration = () => resetCount;
+
 export const isPaused = () => paused;
 
 /** Returns whether the summary reports no leader, or could not be fetched. */
@@ -69,25 +80,28 @@ export function onChange(callback) {
 }
 
 /**
- * Replaces the sets of watched and polled paths, and discards the results of all others. A change
- * also resumes paused updates.
+ * Replaces the sets of watched and polled paths, and discards the results of all others. While
+ * updates are paused, a new path is fetched once.
  */
 export function subscribe(watched, polled) {
     const watchedChanged = watched.join() !== watchedPaths.join();
     if (!watchedChanged && polled.join() === polledPaths.join()) {
         return;
     }
+    const added = [...watched, ...polled].filter(path => !isSubscribed(path));
     watchedPaths = watched;
     polledPaths = polled;
     for (const path of results.keys()) {
-        if (!watched.includes(path) && !polled.includes(path)) {
+        if (!isSubscribed(path)) {
             results.delete(path);
         }
     }
-    if (paused || !summaryLoop) {
-        paused = false;
-        refresh();
+    if (!summaryLoop) {
+        restartLoops();
         return;
+    }
+    if (paused) {
+        added.forEach(path => fetchResult(path, summaryLoop.signal));
     }
     if (watchedChanged) {
         restartWatchLoop();
@@ -95,14 +109,26 @@ export function subscribe(watched, polled) {
     updatePollLoops();
 }
 
+const isSubscribed = path => watchedPaths.includes(path) || polledPaths.includes(path);
+
 export function togglePause() {
     paused = !paused;
-    refresh();
+    restartLoops();
     listener();
 }
 
+/** Fetches everything again after a change, even while updates are paused. Never rejects. */
+export async function refresh() {
+    restartLoops();
+    const {signal} = summaryLoop;
+    await Promise.all([
+        paused && fetchSummary(signal).catch(reportError),
+        ...[...watchedPaths, ...polledPaths].map(path => fetchResult(path, signal)),
+    ]);
+}
+
 /** Restarts all loops, so that the summary and the polled paths are fetched immediately. */
-export function refresh() {
+function restartLoops() {
     summaryLoop?.abort();
     summaryLoop = new AbortController();
     if (isActive()) {
@@ -112,10 +138,14 @@ export function refresh() {
 }
 
 function restartPathLoops() {
+    restartPollLoops();
+    restartWatchLoop();
+}
+
+function restartPollLoops() {
     pollLoops.forEach(loop => loop.abort());
     pollLoops.clear();
     updatePollLoops();
-    restartWatchLoop();
 }
 
 /** Ends a pause, discards all results and fetches them again. Call this when the token changes. */
@@ -123,11 +153,12 @@ export function reset() {
     results.clear();
     summary = undefined;
     paused = false;
-    refresh();
+    resetCount++;
+    restartLoops();
     listener();
 }
 
-document.addEventListener('visibilitychange', refresh);
+document.addEventListener('visibilitychange', restartLoops);
 
 const isActive = () => !document.hidden && !paused;
 
@@ -165,11 +196,16 @@ function restartWatchLoop() {
     }
 }
 
-function indexOf(path) {
+function dataIndexOf(path) {
     if (path.startsWith('/v1/kv/')) {
         return indexes.Keys;
     }
     return path.startsWith('/v1/session/') ? indexes.Sessions : indexes.Catalog;
+}
+
+function indexOf(path) {
+    const index = dataIndexOf(path);
+    return index === undefined ? undefined : `${index} ${aclIndex()}`;
 }
 
 function isOutdated(path) {
@@ -187,7 +223,11 @@ async function watch(signal) {
         if (signal.aborted) {
             return;
         }
+        const aclsChanged = nextIndexes.ACL !== aclIndex() && aclIndex() !== undefined;
         indexes = nextIndexes;
+        if (aclsChanged) {
+            restartPollLoops();
+        }
         for (const path of watchedPaths.filter(isOutdated)) {
             await fetchResult(path, signal);
         }
@@ -270,20 +310,24 @@ function summaryOfError(error) {
     return {State: 'down', Message: problem.Title, Leader: false, Problems: [problem]};
 }
 
+/** Parses a response. The flags of keys become strings, because a number would round them. */
+const parse = (path, text) =>
+    JSON.parse(path.startsWith('/v1/kv/') ? text.replace(/("Flags":\s*)(\d+)/g, '$1"$2"') : text);
+
 async function fetchResult(path, signal) {
     const index = indexOf(path);
     // Without a leader, every server can still return its last known state.
     const target = hasNoLeader() ? withParameter(path, 'stale') : path;
     let result;
     try {
-        const response = await request('GET', target, {signal: withTimeout(signal)});
-        result = {data: await response.json(), filtered: isFiltered(response), index};
+        const {text, filtered} = await request('GET', target, {signal: withTimeout(signal)});
+        result = {data: parse(path, text), filtered, index};
     } catch (error) {
         result = error.status === 404
             ? {data: null, filtered: error.filtered, index}
             : failedResult(query(path), error);
     }
-    if (!signal.aborted) {
+    if (!signal.aborted && isSubscribed(path)) {
         results.set(path, result);
         listener();
     }

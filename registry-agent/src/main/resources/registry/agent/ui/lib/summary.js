@@ -90,13 +90,17 @@ export function serversHealth() {
     };
 }
 
-/** Returns the status of a service and its description. */
-export function serviceHealth(name, instanceCount = 0) {
+/**
+ * Returns the status of a service and its description. The summary omits a healthy service, but
+ * also one that the token cannot read or that has only just failed. A missing state is therefore
+ * unknown unless the caller has seen that all checks pass.
+ */
+export function serviceHealth(name, instanceCount, allChecksPass) {
     if (name === SERVERS_SERVICE) {
         return serversHealth();
     }
     const state = serviceState(name);
-    const status = confirmed(problemStatus(state));
+    const status = state || allChecksPass ? confirmed(problemStatus(state)) : 'unknown';
     const instances = plural(instanceCount, 'instance');
     const detail = status === 'passing'
         ? `${formatNumber(instanceCount)} of ${instances} passing`

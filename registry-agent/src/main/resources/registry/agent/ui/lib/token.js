@@ -1,20 +1,18 @@
 // Keeps the secret of the signed-in token, and shares it with the other tabs of this UI.
 //
-// A tab without a secret requests one on a broadcast channel.
+// Each sign-in and sign-out leaves a stamp in local storage. A tab that finds a new stamp drops its
+// secret. Unlike a broadcast, this also reaches a tab that the browser has unloaded to save memory.
+// A tab without a secret requests one on a broadcast channel, and accepts it only from a tab that
+// has seen the same stamps.
 //
 // The secret must survive a reload, but browsers write session storage to disk. Each tab therefore
 // encrypts the secret with a one-time pad, which it keeps in window.name. That property survives a
 // reload in memory. It cannot hold the secret itself, because the next site in the tab can read it.
-import {baseUrl} from './config.js';
+import {baseUrl, config} from './config.js';
 
 // A reverse proxy can serve several clusters on one origin, so the names include the path prefix.
 const TOKEN_KEY = `token ${baseUrl.pathname}`;
-
-/**
- * The key of the time of the last sign-out. Each tab compares the time in local storage with its
- * own copy. Unlike a broadcast, this also reaches a tab that the browser has unloaded to save
- * memory.
- */
+const SIGN_IN_KEY = `sign-in ${baseUrl.pathname}`;
 const SIGN_OUT_KEY = `sign-out ${baseUrl.pathname}`;
 
 /** Precedes the secret, to detect that the pad was lost or that another site has replaced it. */
@@ -33,49 +31,76 @@ export function storedToken() {
 }
 
 /** Sets the secret of this tab only. An empty string removes it. */
-export function storeToken(secret) {
+function storeToken(secret) {
     const bytes = new TextEncoder().encode(MARKER + secret);
     const pad = crypto.getRandomValues(new Uint8Array(bytes.length));
     window.name = pad.join();
     sessionStorage.setItem(TOKEN_KEY, xor(bytes, pad).join());
 }
 
-/** Offers the secret of this tab, if it has one, to the other tabs. */
-export function offerToken() {
-    if (storedToken()) {
-        channel.postMessage({offer: storedToken()});
-    }
+/** Returns the datacenter in which the user signed in. */
+export const signInDatacenter = () =>
+    sessionStorage.getItem(SIGN_IN_KEY)?.split(' ')[1] ?? config.datacenter;
+
+/** Replaces the secret in all tabs. An empty secret selects the anonymous token. */
+export function setTokenInAllTabs(secret) {
+    localStorage.setItem(SIGN_IN_KEY, `${Date.now()} ${config.datacenter}`);
+    applyStamp(SIGN_IN_KEY);
+    storeToken(secret);
 }
 
 export function removeTokenFromAllTabs() {
     localStorage.setItem(SIGN_OUT_KEY, Date.now());
-    applySignOut();
+    applyStamp(SIGN_OUT_KEY);
 }
 
-/** Removes the secret if there was a sign-out since the last call, and returns whether it did. */
-function applySignOut() {
-    const time = localStorage.getItem(SIGN_OUT_KEY);
-    if (time === null || time === sessionStorage.getItem(SIGN_OUT_KEY)) {
+/** Removes the secret if a stamp has changed since the last call, and returns whether it has. */
+function applyStamp(key) {
+    const stamp = localStorage.getItem(key);
+    if (stamp === null || stamp === sessionStorage.getItem(key)) {
         return false;
     }
-    sessionStorage.setItem(SIGN_OUT_KEY, time);
+    sessionStorage.setItem(key, stamp);
     storeToken('');
     return true;
+}
+
+const seenStamps = () => [SIGN_IN_KEY, SIGN_OUT_KEY].map(key => sessionStorage.getItem(key)).join();
+
+function requestToken() {
+    if (!storedToken()) {
+        channel.postMessage({request: true});
+    }
 }
 
 /**
  * Starts to exchange the secret with other tabs. Call this before the first request.
  *
- * @param {{onOffer: function(string), onSignOut: function()}} listeners
+ * @param {{onChange: function(), onSignOut: function()}} listeners for the actions of other tabs
  */
-export function connectTabs({onOffer, onSignOut}) {
-    applySignOut();
+export function connectTabs({onChange, onSignOut}) {
+    const applyStamps = () => {
+        const [signedOut, signedIn] = [SIGN_OUT_KEY, SIGN_IN_KEY].map(applyStamp);
+        if (signedOut) {
+            onSignOut();
+        }
+        if (signedOut || signedIn) {
+            onChange();
+            requestToken();
+        }
+    };
     // A page in the back/forward cache receives no storage events.
-    for (const type of ['storage', 'pageshow']) {
-        addEventListener(type, () => applySignOut() && onSignOut());
-    }
-    channel.onmessage = ({data}) => data.offer ? onOffer(data.offer) : offerToken();
-    if (!storedToken()) {
-        channel.postMessage({request: true});
-    }
+    addEventListener('storage', applyStamps);
+    addEventListener('pageshow', applyStamps);
+    channel.onmessage = ({data}) => {
+        applyStamps();
+        if (data.request && storedToken()) {
+            channel.postMessage({offer: storedToken(), stamps: seenStamps()});
+        } else if (data.offer && data.stamps === seenStamps() && !storedToken()) {
+            storeToken(data.offer);
+            onChange();
+        }
+    };
+    [SIGN_OUT_KEY, SIGN_IN_KEY].forEach(applyStamp);
+    requestToken();
 }

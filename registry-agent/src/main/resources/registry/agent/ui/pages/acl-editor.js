@@ -1,31 +1,34 @@
 // Creates, edits and deletes one ACL token, policy or role.
-import {useState} from '../vendor/preact.js';
+import {useLayoutEffect, useState} from '../vendor/preact.js';
 import {
     aclHref,
     aclKind,
     aclPath,
-    ConflictError,
     CREATE,
-    editedFields,
+    createObject,
+    grantsTo,
+    mergeDraft,
     POLICY,
+    randomId,
     ROLE,
-    saveEdits,
+    saveDraft,
     TOKEN,
-    withEdits,
 } from '../lib/acl.js';
-import {putJson, request} from '../lib/api.js';
+import {request} from '../lib/api.js';
 import {config} from '../lib/config.js';
-import {capitalize, formatTime} from '../lib/format.js';
+import {discardDraft, draftAt, setDraft} from '../lib/draft.js';
+import {capitalize, formatTime, sanitize} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {currentToken} from '../lib/identity.js';
 import {usePermission} from '../lib/permissions.js';
-import {navigate, useUnsavedChanges} from '../lib/router.js';
+import {cancelNavigation, navigate, useSecretGuard} from '../lib/router.js';
 import {query, refresh} from '../lib/store.js';
 import {PolicyFields, RoleFields, TEMPLATES, TokenFields} from '../components/acl-fields.js';
 import {Action} from '../components/action.js';
+import {Conflict} from '../components/conflict.js';
 import {Copyable} from '../components/copy.js';
-import {useSubmit} from '../components/form.js';
 import {ErrorNotice, Notice, PageHeader, Pending, Properties} from '../components/page.js';
+import {Form, SubmitButton, useSubmission} from '../components/submission.js';
 import {Name} from '../components/text.js';
 
 const FIELDS = new Map([[TOKEN, TokenFields], [POLICY, PolicyFields], [ROLE, RoleFields]]);
@@ -36,6 +39,8 @@ const DELETION_EFFECTS = new Map([
     [ROLE, 'Tokens that use this role lose its permissions.'],
 ]);
 
+const NO_DRAFT = {edits: {}, base: {}};
+
 export const aclEditorPage = {
     title: ({params: [plural, id]}) =>
         `${id === CREATE ? 'Create' : 'Edit'} ${aclKind(plural).singular}`,
@@ -45,10 +50,37 @@ export const aclEditorPage = {
         ROLE.listPath,
         TEMPLATES,
     ],
-    View: ({params: [plural, id]}) => id === CREATE
-        ? html`<${CreateObject} kind=${aclKind(plural)}/>`
-        : html`<${LoadObject} kind=${aclKind(plural)} id=${id}/>`,
+    View: ({path, params: [plural, id]}) => id === CREATE
+        ? html`<${CreatePage} path=${path} kind=${aclKind(plural)}/>`
+        : html`<${EditPage} path=${path} kind=${aclKind(plural)} id=${id}/>`,
 };
+
+/** Returns a list that has not loaded. Loaded lists prove that the token may see a draft. */
+const missingList = () =>
+    [POLICY, ROLE].map(kind => query(kind.listPath)).find(result => !result.data);
+
+const isUsedByOwnToken = (kind, id) => currentToken()
+    && grantsTo(currentToken(), kind, id, query(ROLE.listPath).data ?? []);
+
+/** Applies the page's draft to the stored object, and discards a draft that changes nothing. */
+function useDraft(path, stored) {
+    const draft = draftAt(path) ?? NO_DRAFT;
+    const lists = {Policies: query(POLICY.listPath).data, Roles: query(ROLE.listPath).data};
+    const {merged, edited, conflicts} = mergeDraft(stored, draft, lists);
+    useLayoutEffect(() => {
+        if (edited.length === 0 && draftAt(path) === draft) {
+            discardDraft();
+        }
+    });
+    const onlyEdited = object => Object.fromEntries(edited.map(field => [field, object[field]]));
+    const update = fields => setDraft(path, {
+        edits: {...onlyEdited(draft.edits), ...fields},
+        base: {...stored, ...onlyEdited(draft.base)},
+        accessorId: randomId(),
+    });
+    const keep = () => setDraft(path, {edits: onlyEdited(draft.edits), base: stored});
+    return {draft, stored, merged, edited, conflicts, update, keep};
+}
 
 const Header = ({kind, title, children}) => html`
     <${PageHeader} title=${title} docs="reference/acl.md" breadcrumbs=${[
@@ -56,29 +88,26 @@ const Header = ({kind, title, children}) => html`
         html`<a href=${aclHref(kind)}>${capitalize(kind.plural)}</a>`,
     ]}>${children}<//>`;
 
-/** The form for a token, policy or role. The children are the buttons below the fields. */
-function ObjectForm({kind, draft, setDraft, submission, readOnly, children}) {
-    const id = kind.idOf(draft);
-    const update = fields => setDraft(current => ({...current, ...fields}));
+/** The form for a token, policy or role. The children are the notices and buttons. */
+function ObjectForm({kind, id, editor: {stored, merged, update}, submission, readOnly, children}) {
     return html`
-        <form class="form card stack" onSubmit=${submission.submit}>
-            <fieldset class="stack" disabled=${readOnly}>
-                <${FIELDS.get(kind)} draft=${draft} update=${update} isNew=${!id}
-                    isBuiltIn=${kind.builtInIds.includes(id)}/>
+        <${Form} class="form card stack" submission=${submission}>
+            <fieldset class="stack" disabled=${readOnly || submission.busy}>
+                <${FIELDS.get(kind)} draft=${merged} stored=${stored} update=${update}
+                    isNew=${!id} isBuiltIn=${kind.builtInIds.includes(id)}/>
             </fieldset>
-            <${ErrorNotice} message=${submission.error}/>
-            ${!readOnly && html`<div class="actions">${children}</div>`}
-        </form>`;
+            ${children}
+        <//>`;
 }
 
-function CreateObject({kind}) {
-    const [draft, setDraft] = useState({});
+function CreatePage({path, kind}) {
     const [createdToken, setCreatedToken] = useState();
-    useUnsavedChanges(!createdToken && editedFields({}, draft).length > 0);
-    const submission = useSubmit(async () => {
-        const created = await (await putJson(aclPath(kind), draft)).json();
-        refresh();
+    const [accessorId] = useState(randomId);
+    const submission = useSubmission(async () => {
+        const created = await createObject(kind, draftAt(path) ?? {...NO_DRAFT, accessorId});
         if (kind === TOKEN) {
+            cancelNavigation();
+            discardDraft();
             setCreatedToken(created);
         } else {
             navigate(aclHref(kind));
@@ -89,85 +118,127 @@ function CreateObject({kind}) {
     }
     return html`
         <${Header} kind=${kind} title="Create ${kind.singular}"/>
-        <${ObjectForm} kind=${kind} draft=${draft} setDraft=${setDraft} submission=${submission}
-            readOnly=${config.readOnly}>
-            <button class="primary">Create ${kind.singular}</button>
-            <a class="button" href=${aclHref(kind)}>Cancel</a>
-        <//>`;
+        ${missingList()
+            ? html`<${Pending} result=${missingList()}/>`
+            : html`<${CreateForm} path=${path} kind=${kind} submission=${submission}/>`}`;
 }
 
-const NewSecret = ({token}) => html`
-    <${Header} kind=${TOKEN} title="Token created"/>
-    <div class="form card stack">
-        <${Notice} status="warning" role="status">
-            Copy the secret now. The web UI does not show it again.
-        <//>
-        <div class="field secret">
-            <span class="field-label">Secret ID</span>
-            <${Copyable} text=${token.SecretID} name="secret"/>
-        </div>
-        <div class="field">
-            <span class="field-label">Accessor ID</span>
-            <${Copyable} text=${token.AccessorID} name="accessor ID"/>
-        </div>
-        <div class="actions"><a class="button primary" href=${aclHref(TOKEN)}>Done</a></div>
-    </div>`;
+const CreateForm = ({path, kind, submission}) => html`
+    <${ObjectForm} kind=${kind} editor=${useDraft(path, {})} submission=${submission}
+        readOnly=${config.readOnly}>
+        <${ErrorNotice} message=${submission.error}/>
+        ${!config.readOnly && html`
+            <div class="actions">
+                <${SubmitButton} submission=${submission}>Create ${kind.singular}<//>
+                ${!submission.busy && html`<a class="button" href=${aclHref(kind)}>Cancel</a>`}
+            </div>`}
+    <//>`;
 
-function LoadObject({kind, id}) {
+function NewSecret({token}) {
+    useSecretGuard();
+    return html`
+        <${Header} kind=${TOKEN} title="Token created"/>
+        <div class="form card stack">
+            <${Notice} status="warning" role="status">
+                Copy the secret now. The web UI does not show it again.
+            <//>
+            <div class="field secret">
+                <span class="field-label">Secret ID</span>
+                <${Copyable} text=${token.SecretID} name="secret"/>
+            </div>
+            <div class="field">
+                <span class="field-label">Accessor ID</span>
+                <${Copyable} text=${token.AccessorID} name="accessor ID"/>
+            </div>
+            <div class="actions">
+                <button type="button" class="primary" onClick=${() => navigate(aclHref(TOKEN))}>
+                    Done
+                </button>
+            </div>
+        </div>`;
+}
+
+function EditPage({path, kind, id}) {
     const result = query(aclPath(kind, id));
-    if (result.data) {
-        return html`<${EditObject} kind=${kind} initial=${result.data}/>`;
-    }
     // The API reports an unknown token or policy with status 403, and an unknown role with 404.
     const isMissing = result.data === null || result.error?.message === 'ACL not found';
+    const stored = isMissing ? draftAt(path)?.base : result.data;
+    if (stored && !missingList()) {
+        return html`
+            <${EditForm} path=${path} kind=${kind} stored=${stored} isDeleted=${isMissing}
+                loadError=${!isMissing && result.error}/>`;
+    }
     return html`
         <${Header} kind=${kind} title=${capitalize(kind.singular)}/>
-        ${isMissing
+        ${isMissing && !missingList()
             ? html`<${ErrorNotice} message="This ${kind.singular} does not exist."/>`
-            : html`<${Pending} result=${result}/>`}`;
+            : html`<${Pending} result=${missingList() ?? result}/>`}`;
 }
 
-function EditObject({kind, initial}) {
-    // The stored object on which the draft is based.
-    const [base, setBase] = useState(initial);
-    const [draft, setDraft] = useState(initial);
+function EditForm({path, kind, stored, isDeleted, loadError}) {
+    const id = kind.idOf(stored);
+    const editor = useDraft(path, stored);
+    const {draft, edited, conflicts} = editor;
+    const isEdited = edited.length > 0;
     const [outcome, setOutcome] = useState('');
     const readOnly = usePermission('acl', 'write') === false || config.readOnly;
-    const isEdited = editedFields(base, draft).length > 0;
-    useUnsavedChanges(isEdited);
-    const submission = useSubmit(async () => {
-        if (!isEdited) {
-            setOutcome('No changes to save');
-            return;
-        }
-        try {
-            const saved = await saveEdits(kind, base, draft);
-            setBase(saved);
-            setDraft(saved);
+    const submission = useSubmission(async () => {
+        setOutcome(isEdited ? '' : 'No changes to save');
+        if (isEdited) {
+            await saveDraft(kind, id, draft);
+            await refresh();
+            discardDraft();
             setOutcome('Saved');
-            refresh();
-        } catch (error) {
-            if (error instanceof ConflictError) {
-                setBase(error.current);
-                setDraft(withEdits(error.current, base, draft));
-            }
-            throw error;
         }
     });
-    const id = kind.idOf(base);
+    const keep = () => {
+        submission.clearError();
+        editor.keep();
+    };
+    const hasConflict = conflicts.length > 0 && !submission.busy;
+    const canSave = !readOnly && !isDeleted;
     const canDelete =
-        !readOnly && !kind.builtInIds.includes(id) && id !== currentToken()?.AccessorID;
+        canSave && !kind.builtInIds.includes(id) && id !== currentToken()?.AccessorID;
+    const changesPermissions = edited.some(field => !['Name', 'Description'].includes(field));
     return html`
-        <${Header} kind=${kind} title=${kind.nameOf(base)}>
-            ${canDelete && html`<${DeleteAction} kind=${kind} object=${base}/>`}
+        <${Header} kind=${kind} title=${kind.nameOf(stored)}>
+            ${canDelete && html`<${DeleteAction} kind=${kind} object=${stored}/>`}
         <//>
-        ${kind === TOKEN && html`<${TokenProperties} token=${base}/>`}
-        <${ObjectForm} kind=${kind} draft=${draft} setDraft=${setDraft} submission=${submission}
+        ${isDeleted && html`
+            <${ErrorNotice}
+                message="This ${kind.singular} was deleted, so your changes cannot be saved."/>`}
+        ${loadError && html`
+            <${Notice} status="warning">
+                This ${kind.singular} may be out of date: ${sanitize(loadError.message)}
+            <//>`}
+        ${kind === TOKEN && html`<${TokenProperties} token=${stored}/>`}
+        <${ObjectForm} kind=${kind} id=${id} editor=${editor} submission=${submission}
             readOnly=${readOnly}>
-            <button class="primary">Save</button>
-            <span class="muted" role="status">${isEdited ? 'Unsaved changes' : outcome}</span>
+            ${changesPermissions && isUsedByOwnToken(kind, id) && html`
+                <${Notice} status="warning">
+                    This changes the permissions of your own token, and can lock you out.
+                <//>`}
+            ${hasConflict
+                ? html`
+                    <${Conflict} change="changed the same fields" onDiscard=${discardDraft}
+                        onKeep=${keep}>
+                        <pre tabindex="0">${describeFields(stored, conflicts)}</pre>
+                    <//>`
+                : html`<${ErrorNotice} message=${isEdited && submission.error}/>`}
+            ${canSave && html`
+                <div class="actions">
+                    <${SubmitButton} submission=${submission} disabled=${hasConflict}>Save<//>
+                    <span class="muted" role="status">
+                        ${isEdited ? 'Unsaved changes' : outcome}
+                    </span>
+                </div>`}
         <//>`;
 }
+
+const display = value => typeof value === 'string' ? value : JSON.stringify(value ?? []);
+
+const describeFields = (object, fields) =>
+    sanitize(fields.map(field => `${field}: ${display(object[field])}`).join('\n'));
 
 const TokenProperties = ({token}) => html`
     <${Properties} entries=${[
@@ -183,12 +254,12 @@ function DeleteAction({kind, object}) {
     const run = async () => {
         await request('DELETE', aclPath(kind, id));
         navigate(aclHref(kind));
-        refresh();
     };
     return html`
         <${Action} label="Delete ${kind.singular}" destructive run=${run}
             command=${() => `registry acl ${kind.singular} delete -id ${id}`}>
             Permanently deletes <b><${Name} text=${kind.nameOf(object)}/></b>.${' '}
             ${DELETION_EFFECTS.get(kind)}
+            ${isUsedByOwnToken(kind, id) && ' Your own token uses it, so this can lock you out.'}
         <//>`;
 }

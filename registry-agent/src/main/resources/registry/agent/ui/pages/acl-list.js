@@ -1,13 +1,13 @@
 // The lists of ACL tokens, policies and roles, and of recently denied requests.
 import {aclHref, aclKind, CREATE, POLICY, ROLE, TOKEN} from '../lib/acl.js';
-import {config} from '../lib/config.js';
+import {config, remoteDatacenter} from '../lib/config.js';
 import {capitalize, formatDuration, isKnownTime, sanitize} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {areAclsDisabled, currentToken, tokenName} from '../lib/identity.js';
 import {usePermission} from '../lib/permissions.js';
 import {matches} from '../lib/search.js';
 import {query} from '../lib/store.js';
-import {Grants, grantsOf} from '../components/acl-grants.js';
+import {Grants, grantsOf, hasFullAccess} from '../components/acl-grants.js';
 import {Copyable} from '../components/copy.js';
 import {DocsLink} from '../components/docs.js';
 import {Empty, Notice, PageHeader, Pending} from '../components/page.js';
@@ -23,7 +23,8 @@ const tabOf = ({params: [tab]}) => TABS.includes(tab) ? tab : 'tokens';
 
 export const aclListPage = {
     title: route => `ACL ${tabOf(route)}`,
-    polls: () => [TOKEN.listPath, POLICY.listPath, ROLE.listPath, DENIALS, REPLICATION],
+    polls: () => [TOKEN.listPath, POLICY.listPath, ROLE.listPath, REPLICATION]
+        .concat(remoteDatacenter ? [] : DENIALS),
     View: route => areAclsDisabled() ? html`<${AclsDisabled}/>` : html`<${Acls} ...${route}/>`,
 };
 
@@ -88,14 +89,21 @@ function AclTable({kind, search}) {
     if (result.data.length === 0) {
         return html`<${Empty}>There are no ${kind.plural}.<//>`;
     }
-    const rows = result.data.filter(row => matches(
-        search,
-        kind.idOf(row),
-        kind.nameOf(row),
-        row.Description,
-        row.Datacenters ?? [],
-        grantsOf(row, allRoles()),
-    ));
+    const rows = result.data.filter(row => matches(search, {
+        text: [
+            kind.nameOf(row),
+            row.AccessorID,
+            row.Description,
+            row.Datacenters,
+            grantsOf(row, allRoles()).map(([, name]) => name),
+        ],
+        labels: [
+            row.ID,
+            kind === TOKEN && scopeOf(row),
+            hasFullAccess(row, allRoles()) && 'Full access',
+            grantsOf(row, allRoles()).map(([type]) => type),
+        ],
+    }));
     return html`
         <${Table} name=${capitalize(kind.plural)} columns=${COLUMNS.get(kind)} rows=${rows}
             rowKey=${kind.idOf}/>`;
@@ -154,6 +162,12 @@ const COLUMNS = new Map([
 ]);
 
 function Denials({search}) {
+    if (remoteDatacenter) {
+        return html`
+            <${Empty}>
+                Only the agents of ${sanitize(remoteDatacenter)} can list its denials.
+            <//>`;
+    }
     const result = query(DENIALS);
     if (!result.data || result.error) {
         return html`<${Pending} result=${result}/>`;
@@ -165,7 +179,7 @@ function Denials({search}) {
     const rows = result.data.map(denial => {
         const token = tokens.find(each => each.AccessorID === denial.AccessorID);
         return {...denial, token, name: token ? tokenName(token) : denial.AccessorID};
-    }).filter(row => matches(search, row.name, row.AccessorID, row.Rule));
+    }).filter(row => matches(search, {text: [row.name, row.Rule], labels: row.AccessorID}));
     return html`
         <${Table} name="Denials" columns=${DENIAL_COLUMNS} rows=${rows}
             rowKey=${row => row.AccessorID + row.Rule}/>`;

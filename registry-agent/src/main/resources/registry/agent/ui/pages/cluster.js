@@ -39,7 +39,7 @@ function Servers({search}) {
     if (hasNoLeader()) {
         return html`
             <${Table} name="Servers" columns=${LEADERLESS_COLUMNS} rowKey=${row => row.Name}
-                rows=${serverStates().filter(server => matches(search, server.Name))}/>`;
+                rows=${serverStates().filter(row => matches(search, searchableServer(row)))}/>`;
     }
     if (!result.data || result.error) {
         return html`<${Pending} result=${result}/>`;
@@ -48,7 +48,7 @@ function Servers({search}) {
     const servers = Object.values(result.data.Servers);
     const lastIndex = Math.max(...servers.map(server => server.LastIndex));
     const rows = servers
-        .filter(server => matches(search, server.Name, server.Address, server.Status))
+        .filter(server => matches(search, searchableServer(server)))
         .map(server => ({...server, lag: lastIndex - server.LastIndex}))
         .sort((one, other) => one.Name.localeCompare(other.Name));
     return html`
@@ -84,6 +84,13 @@ function lastContact(server) {
 function serverStatus({Name, Healthy = true}) {
     return serverState(Name)?.Problem ? 'critical' : confirmed(Healthy ? 'passing' : 'unknown');
 }
+
+const searchableServer = server => ({
+    text: [server.Name, server.Address, server.Problem],
+    labels: server.Status,
+    is: serverStatus(server),
+    node: server.Name,
+});
 
 const LEADERLESS_COLUMNS = [
     statusColumn(serverStatus),
@@ -127,12 +134,15 @@ function toAgentRow({Name, Addr, Port, Status, Tags}) {
     };
 }
 
+const searchableAgent = ({Name, state, status, type, address, version}) =>
+    ({text: [Name, address, version], labels: [state, type], is: status, node: Name});
+
 const Agents = ({search}) => html`
     <${ListResult} result=${query(MEMBERS)} items="agents" resource="node" empty="No agents.">
         ${members => html`
             <${Table} name="Agents" columns=${AGENT_COLUMNS} rowKey=${row => row.Name}
                 rows=${members.map(toAgentRow)
-                    .filter(row => matches(search, Object.values(row)))}/>`}
+                    .filter(row => matches(search, searchableAgent(row)))}/>`}
     <//>`;
 
 const AGENT_COLUMNS = [

@@ -9,7 +9,7 @@ import {
     reportStatus,
 } from '../lib/haproxy-reports.js';
 import {html} from '../lib/html.js';
-import {kvCommand, kvTransaction} from '../lib/kv.js';
+import {deleteKeyCommand, kvTransaction} from '../lib/kv.js';
 import {matches} from '../lib/search.js';
 import {hasNoLeader, query} from '../lib/store.js';
 import {problemsOf, serviceState} from '../lib/summary.js';
@@ -45,15 +45,16 @@ const NoReports = () => html`
 
 function Report({report, search}) {
     const problems = problemsOf('haproxy', report.node);
+    const nodeProblems = report.running ? [] : problemsOf('node', report.node);
     const title = html`<${Status} status=${reportStatus(report)}/><${Name} text=${report.node}/>`;
     const controls = report.running
         ? html`<${ExternalLink} href=${report.statsPage}>HAProxy statistics<//>`
         // Dismissing a problem also removes the report.
         : !hasNoLeader() && !problems.some(problem => problem.Dismissible)
-            && html`<${RemoveReportAction} reportKey=${report.key}/>`;
+            && html`<${RemoveReportAction} report=${report}/>`;
     return html`
         <${Section} title=${title} controls=${controls}>
-            <${ProblemList} problems=${problems}/>
+            <${ProblemList} problems=${[...problems, ...nodeProblems]}/>
             ${report.running ? html`<${RunningReport} report=${report} search=${search}/>` : html`
                 <${Empty}>
                     registry-haproxy is not running. Its last report is
@@ -65,14 +66,12 @@ function Report({report, search}) {
 function RunningReport({report, search}) {
     const {inSync, reloads, lastReloadAt, lastError, lastErrorAt, services} = report;
     const matchesCatalog = inSync && !services.some(differsFromCatalog);
-    const backends = services.filter(backend => matches(
-        search,
-        report.node,
-        backend.key,
-        backend.service,
-        `is:${backendStatus(backend)}`,
-        backend.differences.map(Object.values),
-    ));
+    const backends = services.filter(backend => matches(search, {
+        text: [report.node, backend.key, backend.service, backendDetails(backend)],
+        labels: describeBackend(backend),
+        is: backendStatus(backend),
+        node: report.node,
+    }));
     return html`
         <p class="subtitle">
             ${matchesCatalog ? 'In sync with the catalog' : 'Differs from the catalog'}
@@ -107,7 +106,7 @@ function backendDetails(backend) {
             `${server}: ${describeServerState(state, reason).label}`),
         omittedDifferences > 0 && plural(omittedDifferences, 'more difference'),
     ];
-    return lines.filter(Boolean).map(line => html`<div><${Name} text=${line}/></div>`);
+    return lines.filter(Boolean);
 }
 
 const COLUMNS = [
@@ -136,12 +135,17 @@ const COLUMNS = [
         sortKey: backend => backend.failedPercent,
         cell: formatErrorRate,
     },
-    {label: 'Details', class: 'wide-cell', width: '6fr', cell: backendDetails},
+    {
+        label: 'Details',
+        class: 'wide-cell',
+        width: '6fr',
+        cell: row => backendDetails(row).map(line => html`<div><${Name} text=${line}/></div>`),
+    },
 ];
 
-const RemoveReportAction = ({reportKey}) => html`
+const RemoveReportAction = ({report: {key, index}}) => html`
     <${Action} label="Remove report" destructive
-        command=${() => kvCommand('delete', reportKey)}
-        run=${() => kvTransaction({Verb: 'delete', Key: reportKey})}>
+        command=${() => deleteKeyCommand(key, index)}
+        run=${() => kvTransaction({Verb: 'delete-cas', Key: key, Index: index})}>
         Removes the stale status report. If registry-haproxy starts again, it publishes a new one.
     <//>`;

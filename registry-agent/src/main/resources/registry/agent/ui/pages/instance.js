@@ -1,14 +1,19 @@
 // One service instance: its checks, properties and history.
 import {formatAddress} from '../lib/format.js';
-import {isRegistrationChange, limitPassingDurations} from '../lib/history.js';
+import {
+    isRegistrationChange,
+    limitPassingDurations,
+    markUnknown,
+} from '../lib/history.js';
 import {html} from '../lib/html.js';
+import {SERF_HEALTH} from '../lib/status.js';
 import {query} from '../lib/store.js';
-import {instanceStatus} from '../lib/summary.js';
+import {instanceStatus, serviceKey} from '../lib/summary.js';
 import {RecentChanges} from '../components/change-list.js';
 import {CheckList, MaintenanceAction} from '../components/checks.js';
 import {NotFound, PageHeader, Properties} from '../components/page.js';
 import {NodeLink, ServiceLink, Tags} from '../components/text.js';
-import {checkLane, Timeline} from '../components/timeline.js';
+import {checkLane, HISTORY_LIMIT, Timeline} from '../components/timeline.js';
 import {nodeHistoryPath, nodePath} from './node.js';
 
 export const instancePage = {
@@ -20,14 +25,12 @@ export const instancePage = {
 function Instance({params: [service, node, id], search}) {
     const result = query(nodePath(node));
     const history = query(nodeHistoryPath(node));
-    const instance = result.data?.Services.find(each => each.ID === id);
+    const instance = result.data?.Services
+        .find(each => each.ID === id && serviceKey(each.Service) === serviceKey(service));
     const affectsInstance = checkOrChange =>
         !checkOrChange.ServiceID || checkOrChange.ServiceID === id;
     const checks = instance ? result.data.Checks.filter(affectsInstance) : [];
     const changes = (history.data ?? []).filter(affectsInstance);
-    const changesOf = check =>
-        changes.filter(change => isRegistrationChange(change) || change.CheckID === check.CheckID);
-    const lanes = checks.map(check => checkLane(check.Name, changesOf(check), [check]));
     const breadcrumbs = [
         html`<a href="#/services">Services</a>`,
         html`<${ServiceLink} name=${service}/>`,
@@ -42,9 +45,27 @@ function Instance({params: [service, node, id], search}) {
             ? html`<${InstanceProperties} instance=${instance} node=${result.data}/>`
             : html`<${NotFound} result=${result} item="instance"/>`}
         <${CheckList} checks=${limitPassingDurations(checks, history.data)}/>
-        ${history.data && html`<${Timeline} history=${history.data} lanes=${lanes}/>`}
+        ${history.data && html`
+            <${Timeline} history=${history.data} lanes=${checkLanes(checks, changes)}/>`}
         <${RecentChanges} title="Recent changes on this node" result=${history} search=${search}
-            isDimmed=${change => !affectsInstance(change)}/>`;
+            limit=${HISTORY_LIMIT} isDimmed=${change => !affectsInstance(change)}/>`;
+}
+
+/** Returns a lane for each check. While the agent is unreachable, its checks report nothing. */
+function checkLanes(checks, changes) {
+    const laneOf = check => checkLane(
+        check.Name,
+        changes.filter(change => isRegistrationChange(change) || change.CheckID === check.CheckID),
+        [check],
+    );
+    const agentCheck = checks.find(check => check.CheckID === SERF_HEALTH);
+    const outagesUntil = now => laneOf(agentCheck).periodsUntil(now)
+        .filter(period => period.status === 'critical')
+        .map(period => ({...period, text: 'Unknown, because the agent was unreachable'}));
+    return checks.map(check => !agentCheck || check === agentCheck ? laneOf(check) : {
+        label: check.Name,
+        periodsUntil: now => markUnknown(laneOf(check).periodsUntil(now), outagesUntil(now)),
+    });
 }
 
 const InstanceProperties = ({instance, node}) => html`

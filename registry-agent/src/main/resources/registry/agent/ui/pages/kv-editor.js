@@ -1,21 +1,30 @@
 // The editor for one key. It writes with check-and-set, so it never overwrites an unseen value.
-import {useEffect, useState} from '../vendor/preact.js';
-import {request, url} from '../lib/api.js';
+import {useLayoutEffect} from '../vendor/preact.js';
+import {url} from '../lib/api.js';
 import {config} from '../lib/config.js';
-import {decodeBase64, decodeUtf8, encodeBase64, withLineEndingsOf} from '../lib/encoding.js';
-import {isPastable, plural, sanitize, shellQuote} from '../lib/format.js';
+import {discardDraft, draftAt, setDraft} from '../lib/draft.js';
+import {
+    decodeBase64,
+    decodeText,
+    encodeBase64,
+    firstDifferentLine,
+    whyNotEditable,
+    withLineEndingsOf,
+} from '../lib/encoding.js';
+import {isPastable, plural, shellQuote} from '../lib/format.js';
 import {html} from '../lib/html.js';
-import {kvCommand, kvTransaction} from '../lib/kv.js';
-import {navigate, prefixHref, useUnsavedChanges} from '../lib/router.js';
-import {query} from '../lib/store.js';
+import {deleteKeyCommand, kvCommand, kvTransaction} from '../lib/kv.js';
+import {navigate, prefixHref} from '../lib/router.js';
+import {query, refresh} from '../lib/store.js';
 import {Action} from '../components/action.js';
+import {Conflict} from '../components/conflict.js';
 import {CommandField} from '../components/copy.js';
-import {CodeInput, Field, useSubmit} from '../components/form.js';
-import {ErrorNotice, Notice, PageHeader, Pending} from '../components/page.js';
+import {CodeInput, Field} from '../components/form.js';
+import {StoredValue} from '../components/kv-value.js';
+import {ErrorNotice, PageHeader, Pending} from '../components/page.js';
+import {Form, SubmitButton, useSubmission} from '../components/submission.js';
 import {Name} from '../components/text.js';
 import {kvBreadcrumbs, parentPrefix} from './kv-list.js';
-
-const MAX_HEX_DUMP_BYTES = 4_096;
 
 /** The longest value to include in the suggested command. A longer value appears as @FILE. */
 const MAX_INLINE_VALUE_LENGTH = 60;
@@ -28,96 +37,106 @@ export const kvEditorPage = {
     View: Key,
 };
 
-function Key({params: [key]}) {
+function Key({path, params: [key]}) {
     const result = query(keyPath(key));
     const pair = result.data?.[0];
     const bytes = decodeBase64(pair?.Value);
-    const text = decodeUtf8(bytes);
+    const stored = {pair, bytes, text: decodeText(bytes), value: pair ? pair.Value ?? '' : null};
     const parent = parentPrefix(key);
-    let content = html`<${Editor} name=${key} pair=${pair} stored=${text} size=${bytes.length}/>`;
+    let content = html`<${Editor} path=${path} name=${key} stored=${stored}/>`;
     if (result.data === undefined) {
         content = html`<${Pending} result=${result}/>`;
-    } else if (text === null) {
-        content = html`<${HexDump} bytes=${bytes}/>`;
+    } else if (!draftAt(path) && whyReadOnly(stored)) {
+        content = html`<${ReadOnlyValue} stored=${stored}/>`;
     }
     return html`
         <${PageHeader} title=${key.slice(parent.length)} breadcrumbs=${kvBreadcrumbs(parent)}>
-            ${pair && html`<${DeleteKeyAction} name=${key} index=${pair.ModifyIndex}/>`}
+            ${pair && html`<${DeleteKeyAction} name=${key} pair=${pair}/>`}
         <//>
         ${content}`;
 }
 
-function HexDump({bytes}) {
-    const hex = (number, digits) => number.toString(16).padStart(digits, '0');
-    const lines = [];
-    for (let offset = 0; offset < Math.min(bytes.length, MAX_HEX_DUMP_BYTES); offset += 16) {
-        const row = Array.from(bytes.slice(offset, offset + 16), byte => hex(byte, 2));
-        lines.push(`${hex(offset, 4)}  ${row.join(' ')}`);
-    }
-    return html`
-        <p class="subtitle">Binary value of ${plural(bytes.length, 'byte')}</p>
-        <pre class="card" tabindex="0">${lines.join('\n')}</pre>`;
-}
+const whyReadOnly = ({text}) =>
+    text === null ? 'Read-only: the value is binary.' : whyNotEditable(text);
 
-/** Returns a key's flags as a string. JSON.parse would round large values, such as a lock's. */
-async function fetchExactFlags(key) {
-    const response = await request('GET', keyPath(key));
-    return /"Flags":\s*(\d+)/.exec(await response.text())[1];
-}
+const ReadOnlyValue = ({stored}) => html`
+    <div class="form card stack">
+        <p>${whyReadOnly(stored)}</p>
+        <${StoredValue} ...${stored}/>
+        <span class="field-hint"><${Details} stored=${stored} text=""/></span>
+    </div>`;
 
 /**
- * The editor for a key's value. `pair` is undefined if the key does not exist. `stored` is the
- * stored value as text.
+ * @typedef {object} KeyDraft
+ * @property {string} text
+ * @property {string} original the stored text when the user started to edit
+ * @property {Array<string|null>} replaces the values that saving may overwrite, in Base64: the one
+ *     that the user has seen, and those that this editor has sent. Null stands for a missing key.
  */
-function Editor({name, pair, stored, size}) {
-    const index = pair?.ModifyIndex ?? 0;
-    // The stored value on which the edited text is based.
-    const [base, setBase] = useState({text: stored, index});
-    const [text, setText] = useState(stored);
-    const rebase = newText => {
-        setText(newText);
-        setBase({text: stored, index});
-    };
-    const isEdited = text !== base.text && text !== stored;
-    const hasConflict = isEdited && index !== base.index && stored !== base.text;
-    useEffect(() => {
-        // Rebase on a new stored value, such as this editor's own write, unless edits conflict.
-        if (index !== base.index && !hasConflict) {
-            rebase(isEdited ? text : stored);
+
+/** The editor for a key's value. `stored.pair` is undefined if the key does not exist. */
+function Editor({path, name, stored}) {
+    const {pair} = stored;
+    /** @type {KeyDraft} */
+    const draft =
+        draftAt(path) ?? {text: stored.text, original: stored.text, replaces: [stored.value]};
+    const {text, original, replaces} = draft;
+    const update = fields => setDraft(path, {...draft, ...fields});
+    const isEdited = text !== stored.text;
+    const hasConflict = isEdited && !replaces.includes(stored.value);
+    const [Index, Flags] = [pair?.ModifyIndex ?? 0, pair?.Flags ?? '0'];
+    const submission = useSubmission(async () => {
+        const Value = encodeBase64(text);
+        update({replaces: [...replaces, Value]});
+        await kvTransaction({Verb: 'cas', Key: name, Index, Flags, Value});
+        await refresh();
+    });
+    useLayoutEffect(() => {
+        if (!isEdited && !submission.busy && draftAt(path) === draft) {
+            discardDraft();
         }
     });
-    useUnsavedChanges(isEdited);
-    const {submit, error} = useSubmit(async () => {
-        const Flags = pair?.Flags ? await fetchExactFlags(name) : '0';
-        const Value = encodeBase64(text);
-        await kvTransaction({Verb: 'cas', Key: name, Index: base.index, Flags, Value});
-        setBase({...base, text});
-    });
+    const keep = () => {
+        submission.clearError();
+        update({replaces: [stored.value]});
+    };
+    return html`
+        <${Form} class="form card stack" submission=${submission}>
+            <${Field} label="Value" hint=${html`<${Details} stored=${stored} text=${text}/>`}>
+                <${CodeInput} readonly=${config.readOnly} value=${text}
+                    onChange=${next => update({text: withLineEndingsOf(original, next)})}/>
+            <//>
+            ${hasConflict
+                ? html`
+                    <${Conflict} change="${pair ? 'changed' : 'deleted'} this key"
+                        onDiscard=${discardDraft} onKeep=${keep}>
+                        ${pair && html`<${OtherValue} stored=${stored} original=${original}/>`}
+                    <//>`
+                : html`<${ErrorNotice} message=${(isEdited || !pair) && submission.error}/>`}
+            ${!config.readOnly && html`
+                <div class="actions">
+                    <${SubmitButton} submission=${submission}
+                        disabled=${hasConflict || (pair && !isEdited)}>Save<//>
+                    ${isEdited && html`<span class="muted">Unsaved changes</span>`}
+                </div>
+                <${CommandField} command=${putCommand(name, text, Index, Flags)}/>`}
+        <//>`;
+}
+
+function putCommand(name, text, index, flags) {
     const value = text.length > MAX_INLINE_VALUE_LENGTH || /^[-@]/.test(text) || !isPastable(text)
         ? '@FILE'
         : shellQuote(text);
-    // A write without -flags would reset the flags. JSON.parse has rounded a very large value.
-    const flags = pair?.Flags > Number.MAX_SAFE_INTEGER ? 'FLAGS' : pair?.Flags;
-    const options = `-cas -modify-index=${base.index}${flags ? ` -flags=${flags}` : ''}`;
+    // A write without -flags would reset the flags.
+    const options = `-cas -modify-index=${index}${flags === '0' ? '' : ` -flags=${flags}`}`;
+    return kvCommand(`put ${options}`, name, value);
+}
+
+function OtherValue({stored, original}) {
+    const line = stored.text?.includes('\n') && firstDifferentLine(original, stored.text);
     return html`
-        <form class="form card stack" onSubmit=${submit}>
-            <${Field} label="Value"
-                hint=${html`<${Details} pair=${pair} size=${size} text=${text}/>`}>
-                <${CodeInput} readonly=${config.readOnly} value=${text}
-                    onChange=${next => setText(withLineEndingsOf(stored, next))}/>
-            <//>
-            ${hasConflict
-                ? html`<${Conflict} stored=${pair && stored} onDiscard=${() => rebase(stored)}
-                    onKeep=${() => rebase(text)}/>`
-                : html`<${ErrorNotice} message=${(isEdited || !pair) && error}/>`}
-            ${!config.readOnly && html`
-                <div class="actions">
-                    <button class="primary"
-                        disabled=${hasConflict || (pair && !isEdited)}>Save</button>
-                    ${isEdited && html`<span class="muted">Unsaved changes</span>`}
-                </div>
-                <${CommandField} command=${kvCommand(`put ${options}`, name, value)}/>`}
-        </form>`;
+        ${line > 0 && html`<p>Their first change is in line ${line}.</p>`}
+        <${StoredValue} ...${stored}/>`;
 }
 
 function describeJson(text) {
@@ -132,9 +151,9 @@ function describeJson(text) {
     }
 }
 
-function Details({pair, size, text}) {
+function Details({stored: {pair, bytes}, text}) {
     const details = [
-        pair ? plural(size, 'byte') : 'This key does not exist yet',
+        pair ? plural(bytes.length, 'byte') : 'This key does not exist yet',
         pair?.Flags > 0 && `flags ${pair.Flags}`,
         describeJson(text),
     ];
@@ -145,33 +164,15 @@ function Details({pair, size, text}) {
             <a href=${url`#/sessions?q=${pair.Session}`}>session ${pair.Session}</a>`}`;
 }
 
-/**
- * Warns that another client changed the key during the edit. `stored` is the new value, or
- * undefined if the key was deleted.
- */
-const Conflict = ({stored, onDiscard, onKeep}) => html`
-    <${Notice} status="warning" role="alert">
-        <div class="stack">
-            <p>
-                Another client ${stored === undefined ? 'deleted' : 'changed'} this key while you
-                were editing it. If you keep your changes, saving overwrites that change.
-            </p>
-            ${stored !== undefined && html`<pre tabindex="0">${sanitize(stored)}</pre>`}
-            <div class="actions">
-                <button type="button" onClick=${onDiscard}>Discard my changes</button>
-                <button type="button" onClick=${onKeep}>Keep my changes</button>
-            </div>
-        </div>
-    <//>`;
-
-function DeleteKeyAction({name, index}) {
+function DeleteKeyAction({name, pair: {ModifyIndex, Session}}) {
     const run = async () => {
-        await kvTransaction({Verb: 'delete-cas', Key: name, Index: index});
+        await kvTransaction({Verb: 'delete-cas', Key: name, Index: ModifyIndex});
         navigate(prefixHref(parentPrefix(name)));
     };
     return html`
         <${Action} label="Delete key" destructive run=${run}
-            command=${() => kvCommand(`delete -cas -modify-index=${index}`, name)}>
+            command=${() => deleteKeyCommand(name, ModifyIndex)}>
             Permanently deletes the key <b><${Name} text=${name}/></b>.
+            ${Session && ` The key is locked by session ${Session}, which loses the lock.`}
         <//>`;
 }

@@ -7,7 +7,7 @@ import {html} from '../lib/html.js';
 import {kvCommand, kvTransaction} from '../lib/kv.js';
 import {keyHref, navigate, prefixHref} from '../lib/router.js';
 import {matches} from '../lib/search.js';
-import {query} from '../lib/store.js';
+import {keysIndex, query} from '../lib/store.js';
 import {Action} from '../components/action.js';
 import {Field, TextInput} from '../components/form.js';
 import {Empty, ListResult, PageHeader} from '../components/page.js';
@@ -46,25 +46,26 @@ function KeyList({params: [prefix = ''], search}) {
             breadcrumbs=${prefix && kvBreadcrumbs(parent)}>
             ${prefix && result.data && html`<${DeletePrefixAction} prefix=${prefix}/>`}
         <//>
+        ${!config.readOnly && html`<${NewKeyForm} prefix=${prefix}/>`}
         <${ListResult} result=${result} items="keys" resource="key" name=${prefix}
             empty=${prefix ? 'There are no keys with this prefix.' : 'The KV store is empty.'}>
-            ${keys => html`
-                <${Keys} prefix=${prefix} keys=${keys.filter(key => matches(search, key))}/>`}
-        <//>
-        ${!config.readOnly && html`<${NewKeyForm} prefix=${prefix}/>`}`;
+            ${keys => html`<${Keys} prefix=${prefix} keys=${keys} search=${search}/>`}
+        <//>`;
 }
 
-function Keys({prefix, keys}) {
+function Keys({prefix, keys, search}) {
+    const labelOf = key => key.slice(prefix.length) || key;
+    const matching = keys.filter(key => matches(search, {text: labelOf(key)}));
     const row = key => {
         const isPrefix = key.endsWith('/') && key !== prefix;
         return html`
             <li key=${key} class=${isPrefix ? 'key prefix' : 'key'}>
                 <${Link} href=${isPrefix ? prefixHref(key) : keyHref(key)}
-                    text=${key.slice(prefix.length) || key} primary/>
+                    text=${labelOf(key)} primary/>
             </li>`;
     };
-    return keys.length > 0
-        ? html`<${List} items=${keys}>${row}<//>`
+    return matching.length > 0
+        ? html`<${List} items=${matching}>${row}<//>`
         : html`<${Empty}>No keys match your search.<//>`;
 }
 
@@ -72,12 +73,12 @@ function NewKeyForm({prefix}) {
     const [name, setName] = useState('');
     const openEditor = event => {
         event.preventDefault();
-        navigate(keyHref(prefix + name.replace(/^\/+/, '')));
+        navigate(keyHref(prefix + name.replace(/^[\s/]+/, '').trimEnd()));
     };
     return html`
         <form class="field-row new-key" onSubmit=${openEditor}>
             <${Field} label="New key">
-                <${TextInput} required pattern=".*[^\\/].*" value=${name} onChange=${setName}
+                <${TextInput} required pattern=".*[^\\s\\/].*" value=${name} onChange=${setName}
                     placeholder="name or path/to/name"/>
             <//>
             <button>Create key…</button>
@@ -91,9 +92,9 @@ function DeletePrefixAction({prefix}) {
     };
     return html`
         <${Action} label="Delete prefix" destructive confirmation=${prefix} run=${run}
-            command=${() => kvCommand('delete -recurse', prefix)}>
+            command=${() => kvCommand('delete -recurse', prefix)}
+            liveDetails=${() => html`<${KeyCount} prefix=${prefix}/>`}>
             Permanently deletes all keys with the prefix <b><${Name} text=${prefix}/></b>.
-            <${KeyCount} prefix=${prefix}/>
         <//>`;
 }
 
@@ -102,6 +103,6 @@ function KeyCount({prefix}) {
     useEffect(() => {
         getJson(keysPath(prefix, true))
             .then(keys => setCount(keys.length), () => setCount(undefined));
-    }, [prefix]);
+    }, [prefix, keysIndex()]);
     return count !== undefined && ` It currently contains ${plural(count, 'key')}.`;
 }

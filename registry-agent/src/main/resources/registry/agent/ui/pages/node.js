@@ -1,5 +1,5 @@
 // One node: its checks, service instances and history.
-import {request, url} from '../lib/api.js';
+import {getJson, request, url} from '../lib/api.js';
 import {curlCommand, shellArgument, shellQuote} from '../lib/format.js';
 import {limitPassingDurations} from '../lib/history.js';
 import {html} from '../lib/html.js';
@@ -50,7 +50,7 @@ function Node({params: [requestedName], search}) {
             ? html`<${NodeDetails} result=${result} checks=${checks} history=${history.data}
                 search=${search}/>`
             : html`<${NotFound} result=${result} item="node"/>`}
-        <${RecentChanges} result=${history} search=${search}/>`;
+        <${RecentChanges} result=${history} limit=${HISTORY_LIMIT} search=${search}/>`;
 }
 
 function NodeDetails({result, checks, history, search}) {
@@ -79,16 +79,26 @@ function NodeDetails({result, checks, history, search}) {
         ${history && html`<${Timeline} history=${history} lanes=${lanes}/>`}`;
 }
 
+const agentCheckIn = checks => checks.find(check => check.CheckID === SERF_HEALTH);
+
 /** Removes a node whose agent has failed, or an external node, which has no agent. */
 function RemoveNodeAction({name, checks}) {
-    const agentCheck = checks.find(check => check.CheckID === SERF_HEALTH);
+    const agentCheck = agentCheckIn(checks);
     if (agentCheck?.Status === 'passing' || hasNoLeader()) {
         return null;
     }
     const body = JSON.stringify({Node: name});
-    const run = () => agentCheck
-        ? request('PUT', url`/v1/agent/force-leave/${name}?prune`)
-        : request('PUT', '/v1/catalog/deregister', {body});
+    const run = async () => {
+        // A node that is already gone needs no check.
+        const node = await getJson(nodePath(name))
+            .catch(error => error.status === 404 ? {Checks: []} : Promise.reject(error));
+        if (agentCheckIn(node.Checks)?.Status === 'passing') {
+            throw new Error('The node was not removed, because its agent is running.');
+        }
+        await (agentCheck
+            ? request('PUT', url`/v1/agent/force-leave/${name}?prune`)
+            : request('PUT', '/v1/catalog/deregister', {body}));
+    };
     const command = () => agentCheck
         ? `registry force-leave -prune ${shellArgument(name)}`
         : curlCommand('/v1/catalog/deregister', '-X PUT -d', shellQuote(body));
@@ -96,6 +106,7 @@ function RemoveNodeAction({name, checks}) {
         <${Action} label="Remove node" destructive run=${run} command=${command}>
             Removes <b><${Name} text=${name}/></b> with its services and checks from the catalog,
             and invalidates its sessions.
+            ${serverState(name) && ' The server is also removed from the Raft configuration.'}
             ${agentCheck && ' The node is registered again if its agent rejoins the cluster.'}
         <//>`;
 }

@@ -24,8 +24,7 @@ export const nodesPage = {
         <${ListResult} result=${query(NODES)} items="nodes" resource="node"
             empty="No nodes are registered.">
             ${() => html`
-                <${StatusFilter} statuses=${matchingNodes('').map(row => row.status)}
-                    search=${search} href="#/nodes"/>
+                <${StatusFilter} rowsFor=${matchingNodes} search=${search} href="#/nodes"/>
                 <${NodeTable} rows=${matchingNodes(search)}/>`}
         <//>`,
 };
@@ -49,6 +48,8 @@ export function unhealthyNodes() {
 /** Returns whether a metadata entry is one of those that every agent adds to its node. */
 const isAgentMetadata = entry => entry.startsWith('consul-');
 
+const shownMetadata = row => metaTerms(row.Meta).filter(entry => !isAgentMetadata(entry));
+
 function roleOf({Node, Meta}) {
     const server = serverState(Node);
     if (server) {
@@ -63,26 +64,30 @@ export function matchingNodes(search) {
     return (query(NODES).data ?? []).map(node => ({
         ...node,
         role: roleOf(node),
-        status: confirmed('passing'),
+        status: query(FAILING_NODE_CHECKS).data ? confirmed('passing') : 'unknown',
         problems: [],
         checks: [],
         ...unhealthy.get(node.Node),
-    })).filter(({Node, Address, Meta, role, status}) =>
-        matches(search, `node:${Node}`, Address, role, `is:${status}`, metaTerms(Meta)));
+    })).filter(row => matches(search, {
+        text: [row.Node, row.Address, shownMetadata(row)],
+        labels: [row.role, failuresOf(row).map(({text}) => firstLine(text))],
+        is: row.status,
+        node: row.Node,
+    }));
 }
 
-const describeFailure = (text, since) =>
-    html`<div>${firstLine(text)} <small><${Age} time=${since}/></small></div>`;
-
-function describeFailures({Node, problems, checks}) {
+function failuresOf({Node, problems, checks}) {
     if (problems.length > 0) {
-        return problems.map(problem => describeFailure(problem.Title, problem.Since));
+        return problems.map(problem => ({text: problem.Title, since: problem.Since}));
     }
     const serverProblem = serverState(Node)?.Problem;
     return serverProblem
-        ? describeFailure(serverProblem, checks[0]?.Since)
-        : checks.map(check => describeFailure(checkOutput(check) || check.Name, check.Since));
+        ? [{text: serverProblem, since: checks[0]?.Since}]
+        : checks.map(check => ({text: checkOutput(check) || check.Name, since: check.Since}));
 }
+
+const describeFailures = row => failuresOf(row).map(({text, since}) =>
+    html`<div>${firstLine(text)} <small><${Age} time=${since}/></small></div>`);
 
 const COLUMNS = [
     statusColumn(row => row.status),
@@ -104,8 +109,7 @@ const COLUMNS = [
     {
         label: 'Metadata',
         width: '3fr',
-        cell: row => html`
-            <${Tags} tags=${metaTerms(row.Meta).filter(entry => !isAgentMetadata(entry))}/>`,
+        cell: row => html`<${Tags} tags=${shownMetadata(row)}/>`,
     },
     {label: 'Problem', class: 'wide-cell', width: '5fr', cell: describeFailures},
 ];

@@ -30,14 +30,15 @@ import {ProblemSection} from '../components/problem.js';
 import {Status} from '../components/status.js';
 import {FAILING_NODE_CHECKS, unhealthyNodes} from './nodes.js';
 
-const HISTORY = '/v1/health/history?elections&states&limit=200';
+const historyLimit = search => search ? 2_000 : 200;
+const historyPath = search => `/v1/health/history?elections&states&limit=${historyLimit(search)}`;
 
 const otherDatacenters = () => query(DATACENTERS).data?.slice(1) ?? [];
 const leaderPath = datacenter => url`/v1/status/leader?dc=${datacenter}`;
 
 export const overviewPage = {
     title: () => 'Overview',
-    watches: () => [HISTORY, FAILING_NODE_CHECKS, HAPROXY_REPORTS],
+    watches: ({search}) => [historyPath(search), FAILING_NODE_CHECKS, HAPROXY_REPORTS],
     polls: () => otherDatacenters().map(leaderPath),
     View: Overview,
 };
@@ -59,7 +60,8 @@ function Overview({search}) {
             ${isEmpty && html`<${GettingStarted}/>`}
             <${Problems} problems=${summary.Problems} search=${search}/>
         </div>
-        <${RecentChanges} result=${query(HISTORY)} search=${search}/>`;
+        <${RecentChanges} result=${query(historyPath(search))} limit=${historyLimit(search)}
+            search=${search}/>`;
 }
 
 // If the state is unknown, problems may exist that the token cannot see, so the headline must not
@@ -67,17 +69,19 @@ function Overview({search}) {
 const headline = ({State, Message}) =>
     State === 'unknown' ? 'Cluster health is unknown' : firstLine(Message);
 
-const problemTerms = problem => [
-    problem.Title,
-    problem.Detail,
-    problem.Services,
-    `is:${problemStatus(problem)}`,
-    problem.Nodes?.map(node => `node:${node}`),
-    problem.Causes.map(cause => [`node:${cause.Node}`, Object.values(cause)]),
-];
+const searchable = problem => ({
+    text: [
+        problem.Title,
+        problem.Detail,
+        problem.Services,
+        problem.Causes.map(cause => [cause.Node, cause.Instances, firstLine(cause.Output)]),
+    ],
+    is: problemStatus(problem),
+    node: [problem.Nodes, problem.Causes.map(cause => cause.Node)],
+});
 
 function Problems({problems, search}) {
-    const matching = problems.filter(problem => !search || matches(search, problemTerms(problem)));
+    const matching = problems.filter(problem => !search || matches(search, searchable(problem)));
     return html`<${ProblemSection} problems=${matching}/>`;
 }
 

@@ -5,7 +5,7 @@ import {curlCommand, isPastable, shellArgument, shellQuote} from '../lib/format.
 import {HAPROXY_REPORTS} from '../lib/haproxy-reports.js';
 import {limitPassingDurations} from '../lib/history.js';
 import {html} from '../lib/html.js';
-import {SERVERS_SERVICE} from '../lib/status.js';
+import {combinedStatus, SERVERS_SERVICE} from '../lib/status.js';
 import {query} from '../lib/store.js';
 import {problemsAffecting, serviceHealth, serviceState} from '../lib/summary.js';
 import {RecentChanges} from '../components/change-list.js';
@@ -33,7 +33,8 @@ function Service({params: [name], search}) {
     const entries = (instances.data ?? [])
         .map(entry => ({...entry, Checks: limitPassingDurations(entry.Checks, history.data)}));
     const exists = serviceState(name) || entries.length > 0;
-    const {status, detail} = exists ? serviceHealth(name, entries.length) : {};
+    const allChecksPass = entries.every(entry => combinedStatus(entry.Checks) === 'passing');
+    const {status, detail} = exists ? serviceHealth(name, entries.length, allChecksPass) : {};
     return html`
         <${PageHeader} title=${name} breadcrumbs=${[html`<a href="#/services">Services</a>`]}
             status=${status} subtitle=${status && html`<${Name} text=${detail}/>`}>
@@ -49,7 +50,7 @@ function Service({params: [name], search}) {
         <${Traffic} service=${name} entries=${entries}/>
         ${history.data && html`
             <${ServiceTimeline} name=${name} history=${history.data} entries=${entries}/>`}
-        <${RecentChanges} result=${history} search=${search}/>
+        <${RecentChanges} result=${history} limit=${HISTORY_LIMIT} search=${search}/>
         <${Section} title="Command line">
             <div class="commands">
                 ${commands(name).map(command => html`<${Copyable} text=${command}/>`)}

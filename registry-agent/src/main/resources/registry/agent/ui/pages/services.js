@@ -1,6 +1,6 @@
 // The list of services.
 import {html} from '../lib/html.js';
-import {matches, tagTerms} from '../lib/search.js';
+import {matches} from '../lib/search.js';
 import {SERVERS_SERVICE} from '../lib/status.js';
 import {query} from '../lib/store.js';
 import {serviceHealth, serviceKey, serviceState, serviceStates} from '../lib/summary.js';
@@ -19,8 +19,7 @@ export const servicesPage = {
         <${ListResult} result=${allServices()} items="services" resource="service"
             empty="No services are registered.">
             ${() => html`
-                <${StatusFilter} statuses=${matchingServices('').map(row => row.status)}
-                    search=${search} href="#/services"/>
+                <${StatusFilter} rowsFor=${matchingServices} search=${search} href="#/services"/>
                 <${ServiceTable} rows=${matchingServices(search)}/>`}
         <//>`,
 };
@@ -38,10 +37,11 @@ function allServices() {
 /** Returns the rows for {@link ServiceTable}. The page must watch {@link SERVICES}. */
 export function matchingServices(search) {
     return (allServices().data ?? []).map(service => {
-        const state = serviceState(service.Name);
-        return {...service, state, ...serviceHealth(service.Name, service.InstanceCount)};
-    }).filter(({Name, Tags, Nodes, status}) =>
-        matches(search, Name, `is:${status}`, tagTerms(Tags), Nodes.map(node => `node:${node}`)));
+        const {Name, InstanceCount, ChecksWarning, ChecksCritical} = service;
+        const health = serviceHealth(Name, InstanceCount, ChecksWarning + ChecksCritical === 0);
+        return {...service, state: serviceState(Name), ...health};
+    }).filter(({Name, Tags, Nodes, status, detail}) =>
+        matches(search, {text: [Name, Tags], labels: detail, is: status, tag: Tags, node: Nodes}));
 }
 
 const COLUMNS = [

@@ -33,7 +33,11 @@ function SessionTable({sessions, search}) {
     const keysOf = session => (pairsBySession.get(session.ID) ?? []).map(pair => pair.Key);
     const rows = sessions
         .map(session => ({...session, keys: keysOf(session)}))
-        .filter(row => matches(search, row.ID, row.Name, `node:${row.Node}`, row.keys));
+        .filter(row => matches(search, {
+            text: [row.ID, row.Name, row.Node, row.keys],
+            labels: [row.TTL, row.Behavior],
+            node: row.Node,
+        }));
     return html`
         ${mayHideLocks && html`<${FilteredNotice} items="locked keys"/>`}
         <${Table} name="Sessions" columns=${COLUMNS} rows=${rows} rowKey=${row => row.ID}/>`;
@@ -78,10 +82,11 @@ const COLUMNS = [
     },
 ];
 
-const DestroySessionAction = ({session: {ID, Name: name, Behavior, keys}}) => html`
+const DestroySessionAction = ({session: {ID, Name: name, Behavior, LockDelay, keys}}) => html`
     <${Action} label="Destroy" destructive command=${() => `registry session destroy ${ID}`}
         run=${() => request('PUT', url`/v1/session/destroy/${ID}`)}>
         Destroys the session <b><${Name} text=${name || ID}/></b> and${' '}
         ${Behavior === 'delete' ? 'deletes the keys that it has locked' : 'releases its locks'}
         ${keys.length > 0 ? `: ${nameList(keys, 10)}.` : '.'}
+        ${LockDelay > 0 && ` Nobody can acquire them for ${LockDelay / NANOS_PER_SECOND} seconds.`}
     <//>`;

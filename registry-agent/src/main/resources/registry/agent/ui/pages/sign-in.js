@@ -1,10 +1,13 @@
 // The sign-in page. It replaces the requested page if the token is invalid. It also does so if ACLs
 // hide data from a signed-out user who has not chosen to continue anonymously.
 import {useState} from '../vendor/preact.js';
+import {config} from '../lib/config.js';
+import {draftPath} from '../lib/draft.js';
 import {html} from '../lib/html.js';
 import {
     areAclsDisabled,
     currentToken,
+    isSignedIn,
     isTokenInvalid,
     needsSignIn,
     signIn,
@@ -12,11 +15,14 @@ import {
     tokenName,
 } from '../lib/identity.js';
 import {currentRoute, navigate} from '../lib/router.js';
+import {refresh} from '../lib/store.js';
+import {signInDatacenter} from '../lib/token.js';
 import {Grants} from '../components/acl-grants.js';
 import {DocsLink} from '../components/docs.js';
-import {Field, TextInput, useSubmit} from '../components/form.js';
+import {Field, TextInput} from '../components/form.js';
 import {Logo} from '../components/layout.js';
 import {ErrorNotice, Notice} from '../components/page.js';
+import {Form, SubmitButton, useSubmission} from '../components/submission.js';
 import {Name} from '../components/text.js';
 
 const ANONYMOUS_KEY = 'continue-anonymously';
@@ -26,46 +32,53 @@ export const isSignInRequired = () =>
 
 export const signInPage = {title: () => 'Sign in', View: SignIn};
 
-/** Leaves the sign-in page: opens the Overview from #/sign-in, and keeps any other route. */
+/** Leaves the sign-in page: opens the draft or the Overview from #/sign-in, or keeps the route. */
 function leave() {
     if (currentRoute().section === 'sign-in') {
-        navigate('#/');
+        navigate(`#/${draftPath() ?? ''}`);
     }
 }
 
 function continueAnonymously() {
     sessionStorage.setItem(ANONYMOUS_KEY, 'true');
-    switchToken('');
+    if (isSignedIn()) {
+        switchToken('');
+    } else {
+        refresh();
+    }
     leave();
 }
 
 function SignIn() {
     const [secret, setSecret] = useState('');
-    const {submit, error} = useSubmit(async () => {
+    const submission = useSubmission(async () => {
         await signIn(secret.trim());
         sessionStorage.removeItem(ANONYMOUS_KEY);
         leave();
     });
     return html`
-        <form class="sign-in card stack" onSubmit=${submit}>
+        <${Form} class="sign-in card stack" submission=${submission}>
             <${Logo}/>
             <h1 tabindex="-1">Sign in</h1>
             <${Explanation}/>
+            ${draftPath() !== undefined && html`
+                <p>Your unsaved changes return with a token that can read them.</p>`}
             <${Field} label="ACL token"
                 hint="Your other tabs share the token until you sign out or close them all.">
                 <${TextInput} type="password" name="token" required placeholder="Secret ID"
                     value=${secret} onChange=${setSecret}/>
             <//>
-            <${ErrorNotice} message=${error}/>
-            <button class="primary">Sign in</button>
+            <${ErrorNotice} message=${submission.error}/>
+            <${SubmitButton} submission=${submission}>Sign in<//>
             <div class="actions">
                 ${!currentToken() && html`
-                    <button type="button" class="plain" onClick=${continueAnonymously}>
+                    <button type="button" class="plain" disabled=${submission.busy}
+                        onClick=${continueAnonymously}>
                         Continue without signing in
                     </button>`}
                 <${DocsLink} page="guides/acl-tokens.md">How to get a token<//>
             </div>
-        </form>`;
+        <//>`;
 }
 
 function Explanation() {
@@ -74,6 +87,13 @@ function Explanation() {
         return html`
             <p>You are signed in as <b><${Name} text=${tokenName(token)}/></b>.</p>
             <p><${Grants} holder=${token}/></p>`;
+    }
+    if (isTokenInvalid() && signInDatacenter() !== config.datacenter) {
+        return html`
+            <${Notice} status="warning">
+                You signed in to <${Name} text=${signInDatacenter()}/>, and that token is not valid
+                in <${Name} text=${config.datacenter}/>. A token that you enter here replaces it.
+            <//>`;
     }
     if (isTokenInvalid()) {
         return html`<${Notice} status="warning">Your token has expired or was deleted.<//>`;
