@@ -414,6 +414,10 @@ paths:
                     description: Index of the latest change to nodes, services, checks or the health history.
                   Keys: {type: integer, format: uint64}
                   Sessions: {type: integer, format: uint64}
+                  ACL:
+                    type: integer
+                    format: uint64
+                    description: Index of the latest change to tokens, policies or roles.
         '500': {$ref: '#/components/responses/ServerError'}
   /v1/internal/ui/nodes:
     get:
