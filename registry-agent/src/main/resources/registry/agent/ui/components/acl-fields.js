@@ -76,7 +76,7 @@ const NewTokenFields = ({draft, update}) => html`
     <//>
     <label class="option">
         <input type="checkbox" name="local" checked=${draft.Local === true}
-            onChange=${event => update({Local: event.target.checked})}/>
+            onInput=${event => update({Local: event.target.checked})}/>
         <span>Local token <small>Valid only in ${config.datacenter}</small></span>
     </label>`;
 
@@ -164,7 +164,7 @@ function TemplatedPolicyRow({draft, update}) {
         update({TemplateName: event.target.value, TemplateVariables: undefined});
     return html`
         <${Field} label="Template">
-            <select name="template" value=${draft.TemplateName} onChange=${select}>
+            <select name="template" value=${draft.TemplateName} onInput=${select}>
                 ${Object.keys(templates).map(name =>
                     html`<option key=${name} value=${name}>${name}</option>`)}
             </select>

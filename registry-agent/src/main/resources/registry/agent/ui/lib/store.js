@@ -37,6 +37,7 @@ let polledPaths = [];
 let indexes = {};
 let summary;
 let leaderSeenAt = 0;
+let pollsRestartedAt = 0;
 let paused = false;
 let resetCount = 0;
 let listener = () => {};
@@ -225,7 +226,9 @@ async function watch(signal) {
         }
         const aclsChanged = nextIndexes.ACL !== aclIndex() && aclIndex() !== undefined;
         indexes = nextIndexes;
-        if (aclsChanged) {
+        // Frequent restarts would abort every slow poll. The next poll covers a skipped change.
+        if (aclsChanged && Date.now() - pollsRestartedAt > 2 * POLL_INTERVAL_MILLIS) {
+            pollsRestartedAt = Date.now();
             restartPollLoops();
         }
         for (const path of watchedPaths.filter(isOutdated)) {

@@ -107,7 +107,6 @@ function CreatePage({path, kind}) {
         const created = await createObject(kind, draftAt(path) ?? {...NO_DRAFT, accessorId});
         if (kind === TOKEN) {
             cancelNavigation();
-            discardDraft();
             setCreatedToken(created);
         } else {
             navigate(aclHref(kind));
@@ -136,6 +135,8 @@ const CreateForm = ({path, kind, submission}) => html`
 
 function NewSecret({token}) {
     useSecretGuard();
+    // Until the secret is shown, the draft lets a retry find the token.
+    useLayoutEffect(discardDraft, []);
     return html`
         <${Header} kind=${TOKEN} title="Token created"/>
         <div class="form card stack">
@@ -187,7 +188,9 @@ function EditForm({path, kind, stored, isDeleted, loadError}) {
         if (isEdited) {
             await saveDraft(kind, id, draft);
             await refresh();
-            discardDraft();
+            if (draftAt(path) === draft) {
+                discardDraft();
+            }
             setOutcome('Saved');
         }
     });

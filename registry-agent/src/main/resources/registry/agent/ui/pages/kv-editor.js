@@ -90,6 +90,10 @@ function Editor({path, name, stored}) {
         update({replaces: [...replaces, Value]});
         await kvTransaction({Verb: 'cas', Key: name, Index, Flags, Value});
         await refresh();
+        // If the user kept typing, a later return of the previous value is a conflict.
+        if (draftAt(path)) {
+            setDraft(path, {...draftAt(path), replaces: [Value]});
+        }
     });
     useLayoutEffect(() => {
         if (!isEdited && !submission.busy && draftAt(path) === draft) {

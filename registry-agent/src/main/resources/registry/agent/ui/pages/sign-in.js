@@ -49,6 +49,8 @@ function continueAnonymously() {
     leave();
 }
 
+const isSignedInElsewhere = () => isSignedIn() && signInDatacenter() !== config.datacenter;
+
 function SignIn() {
     const [secret, setSecret] = useState('');
     const submission = useSubmission(async () => {
@@ -71,7 +73,7 @@ function SignIn() {
             <${ErrorNotice} message=${submission.error}/>
             <${SubmitButton} submission=${submission}>Sign in<//>
             <div class="actions">
-                ${!currentToken() && html`
+                ${!currentToken() && !isSignedInElsewhere() && html`
                     <button type="button" class="plain" disabled=${submission.busy}
                         onClick=${continueAnonymously}>
                         Continue without signing in
