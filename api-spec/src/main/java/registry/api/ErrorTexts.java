@@ -26,14 +26,6 @@ public final class ErrorTexts {
         return text.contains(NO_LEADER);
     }
 
-    /**
-     * Returns whether the servers responded, but have no leader. An agent that cannot reach its own servers appends the
-     * reason to the text.
-     */
-    public static boolean reportsLeaderlessServers(String text) {
-        return text.strip().equals(NO_LEADER);
-    }
-
     public static boolean reportsReservedName(String text) {
         return text.contains(NAME_RESERVED);
     }

@@ -4,12 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
-import java.net.Socket;
-import java.net.SocketTimeoutException;
-import java.util.ArrayList;
-import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -75,7 +69,7 @@ final class KeptInstanceTest extends ControllerFixture {
             awaitServing(last.port());
 
             try (var _ = new BackendServer("successor", port)) {
-                registry.putWithCheck("web", "w2", last.port(), "c", "critical");
+                registry.putWithCheck("web", "w2", last.port(), "serfHealth", "critical");
                 awaitKept();
                 assertThat(controller.report().at("/services/0/instances").asInt())
                         .isOne();
@@ -89,66 +83,62 @@ final class KeptInstanceTest extends ControllerFixture {
     void explicitSettingKeepsInstanceThatRestarts(String setting) throws Exception {
         try (var _ = new BackendServer("web", port)) {
             startHealthy(setting);
-            failInCatalog();
+            registry.putWithCheck("web", "w1", port, "c", "critical");
         }
         assertKeptAcrossRestart();
     }
 
     @Test
-    void instanceThatRestartsIsKeptWhileClusterHasLostItsData() throws Exception {
+    void criticalInstanceGetsNoTrafficUntilItIsHealthy() throws Exception {
         try (var _ = new BackendServer("web", port)) {
             startHealthy("");
+            registry.putWithCheck("web", "w1", port, "c", "critical");
+            assertUnavailable();
+
             failInCatalog();
-            awaitKept();
+            controller.detach();
+            start(web(""));
+            assertUnavailable();
+
+            registry.put("web", "w1", "127.0.0.1", port);
+            awaitResponse("web");
+        }
+    }
+
+    @Test
+    void instanceIsKeptAfterLossOfDataUntilHaproxyHasItDown() throws Exception {
+        try (var instance = new BackendServer("web", port)) {
+            startHealthy("");
             registry.atomically(() -> {
                 registry.remove("web", "w1");
                 registry.resetIndex();
             });
             await().until(() -> status().contains("may have lost data"));
+            assertThat(httpGet(frontend, "x", "/")).endsWith("web");
+
+            instance.failChecks();
+            assertUnavailable();
         }
-        assertKeptAcrossRestart();
     }
 
-    /** The kernel drops the packets of new connections while a listener's backlog is full. */
     @Test
-    void packetLossBehindFaultyCheckEndsNoKeeping() throws Exception {
-        try (var listener = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+    void keptInstanceYieldsToHealthyBackupAndIsStillChecked() throws Exception {
+        try (var instance = new BackendServer("web", port);
+                var spare = new BackendServer("spare")) {
+            registry.put("spare", "s1", "127.0.0.1", spare.port());
             registry.put("web", "w1", "127.0.0.1", port);
-            start("web: {bind: '127.0.0.1:%d'}".formatted(frontend));
-            awaitServing(port);
+            start(web("backup: spare") + "spare: {}");
+            awaitResponse("web");
+
             failInCatalog();
-            awaitKept();
+            awaitResponse("spare");
+            registry.putWithCheck("spare", "s1", spare.port(), "serfHealth", "critical");
+            awaitResponse("web");
+            registry.put("spare", "s1", "127.0.0.1", spare.port());
+            awaitResponse("spare");
 
-            List<Socket> backlog = fillBacklog(listener);
-            awaitDown("timed out");
-            for (Socket client : backlog) {
-                client.close();
-            }
-            Thread.startVirtualThread(() -> acceptAll(listener));
-
-            awaitUp(port);
-        }
-    }
-
-    private static List<Socket> fillBacklog(ServerSocket listener) throws IOException {
-        List<Socket> clients = new ArrayList<>();
-        try {
-            while (true) {
-                clients.add(new Socket());
-                clients.getLast().connect(listener.getLocalSocketAddress(), 500);
-            }
-        } catch (SocketTimeoutException e) {
-            return clients;
-        }
-    }
-
-    private static void acceptAll(ServerSocket listener) {
-        try {
-            while (true) {
-                listener.accept().close();
-            }
-        } catch (IOException e) {
-            // The test has ended.
+            instance.failChecks();
+            awaitServing();
         }
     }
 
@@ -159,7 +149,7 @@ final class KeptInstanceTest extends ControllerFixture {
     }
 
     private void failInCatalog() {
-        registry.putWithCheck("web", "w1", port, "c", "critical");
+        registry.putWithCheck("web", "w1", port, "serfHealth", "critical");
     }
 
     private void awaitKept() {

@@ -207,7 +207,7 @@ record ChangeScenarios(HaproxyEnvironment site) {
         // After these services are removed, registry-haproxy reloads HAProxy when their drain time
         // ends. A long drain time keeps that reload out of the reload count of a later scenario.
         String sharedLines = "service: web\ncheck: {path: /}\ndrain: 10m\n";
-        site.applyServices(site.webService("")
+        site.applyServices(site.webService("on_empty: keep")
                 + HaproxyEnvironment.serviceEntry("dropping", droppingPort, sharedLines + "on_empty: drop")
                 + HaproxyEnvironment.serviceEntry(
                         "waiting", waitingPort, sharedLines + "on_empty: {after: " + after.toMillis() + "ms}"));

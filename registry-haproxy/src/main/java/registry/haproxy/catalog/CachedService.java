@@ -73,23 +73,11 @@ final class CachedService {
     /** The time of the first failed query since the last successful one, or null. */
     private @Nullable Instant queryFailingSince;
 
-    /**
-     * The time since which all queries have failed without a timely report from the service's datacenter that it has no
-     * leader, or null.
-     */
-    private @Nullable Instant unreachableSince;
-
-    /** The time of the first successful query since the last failed one, or null. */
-    private @Nullable Instant querySucceedingSince;
-
-    /** The time of the last successful query at which {@link #isQueryStable} was true. */
-    private Instant lastStableQueryAt = Instant.MIN;
-
     private final boolean restored;
     private Map<Endpoint, KnownInstance> known = new LinkedHashMap<>();
     private List<SkippedInstance> skipped = List.of();
     private Set<String> unresolved = Set.of();
-    private Set<Endpoint> warning = Set.of();
+    private Set<Endpoint> critical = Set.of();
 
     /** The time since which no instance has been healthy, or null if one is. */
     private @Nullable Instant emptySince;
@@ -117,7 +105,7 @@ final class CachedService {
         @Nullable
         Instant missingSince;
 
-        /** Whether it has failed a check since it was last healthy or draining. */
+        /** Whether it has been {@linkplain HealthResponse#critical critical} since it was last healthy or draining. */
         boolean hasFailed;
 
         KnownInstance(DesiredServer server, Instant knownSince) {
@@ -133,10 +121,10 @@ final class CachedService {
             hasFailed = false;
         }
 
-        void onLeft(boolean isFailing, Instant now) {
+        void onLeft(boolean isFailing, boolean isCritical, Instant now) {
             leftAt = requireNonNullElse(leftAt, now);
             missingSince = isFailing ? null : requireNonNullElse(missingSince, now);
-            hasFailed |= isFailing;
+            hasFailed |= isCritical;
         }
 
         boolean hasDrained(ServiceConfig config, Instant now) {
@@ -196,7 +184,7 @@ final class CachedService {
         error = null;
         skipped = response.skipped();
         unresolved = response.unresolved();
-        warning = response.warning();
+        critical = response.critical();
 
         known.values().removeIf(instance -> isDeregistered(instance, now));
         Map<Endpoint, KnownInstance> updated = new LinkedHashMap<>();
@@ -209,7 +197,7 @@ final class CachedService {
             boolean isFailing = response.failing().contains(endpoint);
             if (!updated.containsKey(endpoint)
                     && (isFailing || !response.unselected().contains(endpoint))) {
-                instance.onLeft(isFailing, now);
+                instance.onLeft(isFailing, critical.contains(endpoint), now);
                 updated.put(endpoint, instance);
             }
         });
@@ -250,14 +238,10 @@ final class CachedService {
                                 each.leftAt != null && each.isReplacedBy(other.known.get(each.server.endpoint())));
     }
 
-    /** Forgets an instance if the last response listed it as critical, and returns whether it did. */
-    boolean forgetIfCritical(Endpoint endpoint) {
+    /** Forgets an instance unless it is healthy or draining, and returns whether it did. */
+    boolean forgetIfKept(Endpoint endpoint) {
         KnownInstance instance = known.get(endpoint);
-        return instance != null
-                && instance.hasFailed
-                && instance.missingSince == null
-                && !warning.contains(endpoint)
-                && known.remove(endpoint, instance);
+        return instance != null && instance.leftAt != null && known.remove(endpoint, instance);
     }
 
     private String name() {
@@ -273,50 +257,25 @@ final class CachedService {
                 && now.minus(REGISTRATION_GRACE_PERIOD).isAfter(instance.missingSince);
     }
 
-    /**
-     * Records a failed query.
-     *
-     * @param isNoLeader whether the servers responded that they have no leader
-     * @param isOutdated whether a service {@linkplain #considersOutdated considers} this backup's list outdated. Only a
-     *     successful query ends that, because its instances may have died meanwhile.
-     */
-    void recordFailure(String reason, boolean isNoLeader, boolean isOutdated, Instant now) {
+    void recordFailure(String reason, Instant now) {
         error = reason;
-        // Unless the query names one datacenter, the error may come from any of them.
-        boolean namesDatacenter = service != null && service.selector().datacenter() != null && !isAnyDatacenter();
-        unreachableSince =
-                isNoLeader && namesDatacenter && !isOutdated ? null : requireNonNullElse(unreachableSince, now);
-        queryFailingSince = queryFailingSince == null ? now : queryFailingSince;
-        querySucceedingSince = null;
+        queryFailingSince = requireNonNullElse(queryFailingSince, now);
     }
 
-    void recordSuccess(Instant now) {
+    void recordSuccess() {
         queryFailingSince = null;
-        unreachableSince = null;
-        querySucceedingSince = requireNonNullElse(querySucceedingSince, now);
-        if (isQueryStable(now)) {
-            lastStableQueryAt = now;
-        }
     }
 
-    private boolean isQueryStable(Instant now) {
-        return querySucceedingSince != null && !now.isBefore(querySucceedingSince.plus(QUERY_GRACE_PERIOD));
+    /** Returns the healthy instances that take requests. */
+    Stream<Endpoint> healthy() {
+        return known.values().stream()
+                .filter(instance -> instance.leftAt == null && instance.server.takesRequests())
+                .map(instance -> instance.server.endpoint());
     }
 
-    /** Returns whether a service in this one's chain of backups has a healthy instance. */
-    boolean canFailOverTo(CachedService backup, Instant now) {
-        return backup.isKnown() && backup.emptySince == null && !considersOutdated(backup, now);
-    }
-
-    /**
-     * Returns whether a backup has been {@linkplain #unreachableSince unreachable} for a whole grace period in which
-     * this service's query succeeded. Comparing only the current states would move traffic whenever the agent is
-     * unavailable, because the two queries fail and recover at different times.
-     */
-    boolean considersOutdated(CachedService backup, Instant now) {
-        Instant stableUntil = isQueryStable(now) ? now : lastStableQueryAt;
-        return backup.unreachableSince != null
-                && !stableUntil.isBefore(backup.unreachableSince.plus(QUERY_GRACE_PERIOD));
+    /** Returns whether the kept instances give way to a backup. After a loss of data, they are probably healthy. */
+    boolean yieldsToBackup(ServiceConfig config) {
+        return emptySince != null && config.retention().dropsCritical() && index != DATA_LOST_INDEX;
     }
 
     boolean isKnown() {
@@ -324,8 +283,8 @@ final class CachedService {
     }
 
     /**
-     * Returns the healthy and draining instances and, if none is healthy, the instances that the default
-     * {@code on_empty} keeps.
+     * Returns the healthy and draining instances and, if none is healthy, the instances that {@code on_empty: keep}
+     * keeps.
      */
     private Stream<KnownInstance> candidates(Instant now) {
         return known.values().stream().filter(instance -> instance.leftAt == null || isLastResort(instance, now));
@@ -344,23 +303,29 @@ final class CachedService {
     }
 
     /** Returns the candidates that {@code on_empty} allows, even if their drain time has passed. */
-    private Stream<KnownInstance> allowed(ServiceConfig config, boolean hasHealthyBackup, Instant now) {
+    private Stream<KnownInstance> allowed(ServiceConfig config, Instant now) {
         Retention retention = config.retention();
         boolean keeps = emptySince != null && now.isBefore(emptySince.plus(retention.onEmpty()));
-        boolean dropsCritical = retention.dropsCritical() && hasHealthyBackup;
+        boolean dropsCritical = retention.dropsCritical();
         return candidates(now)
                 .filter(instance -> instance.leftAt == null || (keeps && !(instance.hasFailed && dropsCritical)));
     }
 
-    DesiredState.View view(ServiceConfig config, boolean hasHealthyBackup, Instant now) {
+    /**
+     * Returns the instances to serve.
+     *
+     * @param yields whether the kept instances give way to a backup. They are drained instead of removed, so that
+     *     HAProxy still notices if one of them dies.
+     */
+    DesiredState.View view(ServiceConfig config, boolean yields, Instant now) {
         List<DesiredServer> instances = new ArrayList<>();
         Set<Endpoint> drained = new HashSet<>();
         boolean stale = false;
-        for (KnownInstance instance : allowed(config, hasHealthyBackup, now).toList()) {
+        for (KnownInstance instance : allowed(config, now).toList()) {
             if (instance.hasDrained(config, now)) {
                 drained.add(instance.server.endpoint());
             } else {
-                instances.add(instance.server);
+                instances.add(yields ? instance.server.asDraining() : instance.server);
                 stale |= instance.leftAt != null || lastResponseAt == null;
             }
         }
@@ -373,6 +338,7 @@ final class CachedService {
                 isKnown(),
                 List.copyOf(instances),
                 Set.copyOf(drained),
+                config.retention().dropsCritical() ? critical : Set.of(),
                 skipped,
                 unresolved,
                 lastResponseAt,
@@ -383,11 +349,11 @@ final class CachedService {
                 stale);
     }
 
-    Saved save(boolean hasHealthyBackup, Instant now) {
+    Saved save(Instant now) {
         Map<String, List<String>> addresses = new HashMap<>();
         resolved.forEach((host, known) -> addresses.put(
                 host, known.current().stream().map(InetAddress::getHostAddress).toList()));
-        List<SavedInstance> instances = (service == null ? candidates(now) : allowed(service, hasHealthyBackup, now))
+        List<SavedInstance> instances = (service == null ? candidates(now) : allowed(service, now))
                 .filter(instance -> !isMissingWithoutDataLoss(instance))
                 .filter(instance -> instance.leftAt == null || !instance.server.draining())
                 .map(CachedService::save)
@@ -419,8 +385,6 @@ final class CachedService {
                 var instance = new KnownInstance(server, Instant.EPOCH);
                 instance.drainingSince = row.drainingSince();
                 instance.leftAt = row.draining() ? null : saved.emptySince();
-                // A missing instance is saved only after a loss of data.
-                instance.hasFailed = instance.leftAt != null && saved.index() != DATA_LOST_INDEX;
                 cached.known.put(endpoint, instance);
             }
         }

@@ -43,6 +43,10 @@ public record DesiredServer(
         return new DesiredServer(endpoint, newWeight, draining, name, node, subset, isFormerAddress);
     }
 
+    DesiredServer asDraining() {
+        return new DesiredServer(endpoint, weight, /* draining= */ true, name, node, subset, isFormerAddress);
+    }
+
     DesiredServer asFormerAddress() {
         return new DesiredServer(endpoint, 0, draining, name, node, subset, /* isFormerAddress= */ true);
     }

@@ -8,6 +8,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -15,6 +17,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -57,6 +60,7 @@ public final class DesiredState {
      * @param isKnown whether there is a response or a cached list. If not, HAProxy keeps its servers.
      * @param instances the instances to serve, with their registered weights
      * @param expired the addresses of the instances in maintenance whose drain time has passed
+     * @param barred the addresses of the critical instances, if they must not even bridge the gap to a successor
      * @param unresolved the host names whose last lookup failed
      * @param lastResponseAt the time of the last response, or null if there has been none since startup
      * @param error the error of the last query, or a warning that the registry may have lost data. Null if neither
@@ -70,6 +74,7 @@ public final class DesiredState {
             boolean isKnown,
             List<DesiredServer> instances,
             Set<Endpoint> expired,
+            Set<Endpoint> barred,
             List<SkippedInstance> skipped,
             Set<String> unresolved,
             @Nullable Instant lastResponseAt,
@@ -90,6 +95,7 @@ public final class DesiredState {
                     isKnown,
                     served,
                     expired,
+                    barred,
                     skipped,
                     unresolved,
                     lastResponseAt,
@@ -155,14 +161,14 @@ public final class DesiredState {
     }
 
     /**
-     * Records that HAProxy has a server down because the connection failed. If the instance is also critical, its
-     * process has probably ended, and another program may take its address. Unless {@code on_empty} is set, the
-     * instance is therefore forgotten until a response lists it as healthy.
+     * Records that HAProxy has a server down. If the catalog does not vouch for the instance either, another program
+     * may take its address. Unless {@code on_empty} is set, the instance is therefore forgotten until a response lists
+     * it as healthy.
      *
      * @return whether the instance was forgotten
      */
-    public synchronized boolean recordFailedConnection(ServiceConfig service, Endpoint endpoint) {
-        return service.retention().dropsCritical() && entryFor(service).forgetIfCritical(endpoint);
+    public synchronized boolean recordDown(ServiceConfig service, Endpoint endpoint) {
+        return service.retention().dropsCritical() && entryFor(service).forgetIfKept(endpoint);
     }
 
     /** Removes all services other than the given ones. */
@@ -170,21 +176,15 @@ public final class DesiredState {
         services.keySet().retainAll(retained.stream().map(ServiceConfig::key).toList());
     }
 
-    /**
-     * Records a failed query.
-     *
-     * @param isNoLeader whether the servers responded that they have no leader
-     */
-    synchronized void recordFailure(ServiceConfig service, URI agent, String reason, boolean isNoLeader) {
+    synchronized void recordFailure(ServiceConfig service, URI agent, String reason) {
         if (!Thread.currentThread().isInterrupted()) {
-            CachedService failed = entryForUpdate(service);
-            failed.recordFailure(agent + ": " + reason, isNoLeader, isOutdatedBackup(failed), clock.now());
+            entryForUpdate(service).recordFailure(agent + ": " + reason, clock.now());
         }
     }
 
     /** Ends a series of failures. An applied response does not, because it may be incomplete. */
     synchronized void recordSuccess(ServiceConfig service) {
-        entryFor(service).recordSuccess(clock.now());
+        entryFor(service).recordSuccess();
     }
 
     /**
@@ -232,52 +232,49 @@ public final class DesiredState {
         return List.copyOf(services.keySet());
     }
 
+    /** Returns a snapshot of a service, as if it had no backup. */
     public synchronized View view(ServiceConfig service) {
-        CachedService cached = entryFor(service);
-        return cached.view(service, hasHealthyBackup(cached), clock.now());
+        return entryFor(service).view(service, /* yields= */ false, clock.now());
     }
 
-    @GuardedBy("this")
-    private boolean hasHealthyBackup(CachedService primary) {
-        return backupsOf(primary).stream().anyMatch(backup -> primary.canFailOverTo(backup, clock.now()));
+    /** Returns a consistent snapshot of several services, as if no backup were up. */
+    public List<View> views(List<ServiceConfig> wanted) {
+        return views(wanted, _ -> Set.of());
     }
 
+    /**
+     * Returns a consistent snapshot of several services, which include their backups.
+     *
+     * @param usable returns the addresses to which HAProxy can send the requests of a backend
+     */
+    public synchronized List<View> views(List<ServiceConfig> wanted, Function<String, Set<Endpoint>> usable) {
+        Map<String, ServiceConfig> byKey = new HashMap<>();
+        wanted.forEach(service -> byKey.put(service.key(), service));
+        List<View> views = new ArrayList<>();
+        for (ServiceConfig service : wanted) {
+            CachedService cached = entryFor(service);
+            boolean yields = cached.yieldsToBackup(service) && reachesHealthyBackup(service, byKey, usable);
+            views.add(cached.view(service, yields, clock.now()));
+        }
+        return views;
+    }
+
+    /** Returns whether the requests that pass a service by would reach an instance that is up and not kept. */
     @GuardedBy("this")
-    private boolean isOutdatedBackup(CachedService backup) {
-        Instant now = clock.now();
-        for (CachedService primary : services.values()) {
-            if (primary.considersOutdated(backup, now) && backupsOf(primary).contains(backup)) {
-                return true;
+    private boolean reachesHealthyBackup(
+            ServiceConfig service, Map<String, ServiceConfig> byKey, Function<String, Set<Endpoint>> usable) {
+        Set<String> visited = new HashSet<>();
+        ServiceConfig backup = byKey.get(service.failover().standby());
+        // During an edit, entries of the old and the new configuration can form a cycle.
+        while (backup != null && visited.add(backup.key())) {
+            CachedService cached = entryFor(backup);
+            Set<Endpoint> up = usable.apply(backup.key());
+            if (!up.isEmpty() && !cached.yieldsToBackup(backup)) {
+                return cached.healthy().anyMatch(up::contains);
             }
+            backup = byKey.get(backup.failover().standby());
         }
         return false;
-    }
-
-    @GuardedBy("this")
-    private Set<CachedService> backupsOf(CachedService primary) {
-        Set<CachedService> chain = new LinkedHashSet<>();
-        CachedService backup = backupOf(primary);
-        // During an edit, entries of the old and the new configuration can form a cycle.
-        while (backup != null && chain.add(backup)) {
-            backup = backupOf(backup);
-        }
-        return chain;
-    }
-
-    @GuardedBy("this")
-    private @Nullable CachedService backupOf(CachedService cached) {
-        return cached.service == null
-                ? null
-                : services.get(cached.service.failover().standby());
-    }
-
-    /** Returns a consistent snapshot of several services. */
-    public synchronized List<View> views(List<ServiceConfig> wanted) {
-        // Each link of a backup chain needs an entry that has the current configuration.
-        for (ServiceConfig service : wanted) {
-            services.putIfAbsent(service.key(), entryFor(service));
-        }
-        return wanted.stream().map(this::view).toList();
     }
 
     /** Persists the last known instances if they have changed. Blocks until the file is fsynced. */
@@ -292,7 +289,7 @@ public final class DesiredState {
         for (var entry : services.entrySet()) {
             CachedService cached = entry.getValue();
             if (cached.isKnown()) {
-                CachedService.Saved state = cached.save(hasHealthyBackup(cached), clock.now());
+                CachedService.Saved state = cached.save(clock.now());
                 saved.add(new SavedService(entry.getKey(), state));
             }
         }

@@ -38,7 +38,7 @@ record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
     /** The nesting depth of a check: in the checks of an entry in the array of entries. */
     private static final int CHECK_DEPTH = 4;
 
-    private static final Set<String> USED_CHECK_FIELDS = Set.of("CheckID", "Status");
+    private static final Set<String> USED_CHECK_FIELDS = Set.of("CheckID", "Status", "Output");
 
     /**
      * One instance.
@@ -59,7 +59,7 @@ record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
     }
 
     /**
-     * Parses a response. Of each check, only the ID and the status are kept.
+     * Parses a response. Of each check, only the ID, the status and {@link HealthCheck#isOutdated} are kept.
      *
      * @throws IOException if the body is not a JSON array, or is too large
      */
@@ -91,13 +91,33 @@ record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
             public @Nullable String nextFieldName() throws IOException {
                 return nextToken() == JsonToken.FIELD_NAME ? currentName() : null;
             }
+
+            @Override
+            public @Nullable String getText() throws IOException {
+                return isUnusedOutput(delegate) ? "" : delegate.getText();
+            }
+
+            @Override
+            public int getTextLength() throws IOException {
+                return isUnusedOutput(delegate) ? 0 : delegate.getTextLength();
+            }
         };
     }
 
     private static boolean isUnused(JsonStreamContext field) {
+        return isInCheck(field) && !USED_CHECK_FIELDS.contains(field.getCurrentName());
+    }
+
+    private static boolean isUnusedOutput(JsonParser parser) throws IOException {
+        return parser.hasToken(JsonToken.VALUE_STRING)
+                && "Output".equals(parser.currentName())
+                && isInCheck(parser.getParsingContext())
+                && !HealthCheck.marksOutdatedResult(parser.getText());
+    }
+
+    private static boolean isInCheck(JsonStreamContext field) {
         return field.getNestingDepth() == CHECK_DEPTH
-                && "Checks".equals(field.getParent().getParent().getCurrentName())
-                && !USED_CHECK_FIELDS.contains(field.getCurrentName());
+                && "Checks".equals(field.getParent().getParent().getCurrentName());
     }
 
     private static HealthEntries parseAll(byte[] body) throws IOException {

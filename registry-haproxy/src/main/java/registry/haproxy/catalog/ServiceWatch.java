@@ -19,7 +19,6 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.AnyDatacenter;
-import registry.api.ErrorTexts;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
@@ -82,13 +81,6 @@ final class ServiceWatch implements Runnable, AutoCloseable {
      *     only if {@code entries} contains no healthy, draining or failing instance, so there are normally none.
      */
     private record Response(HealthEntries entries, HealthEntries unfiltered, long index) {}
-
-    /** The response of servers that are reachable but have no leader. */
-    private static final class NoLeaderException extends IOException {
-        NoLeaderException(String message) {
-            super(message);
-        }
-    }
 
     /** An entry in a request to {@code /v1/internal/acl/authorize}. */
     private record Permission(String resource, String segment, String access) {}
@@ -222,9 +214,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
      */
     private static long indexOf(RegistryClient.Response response) throws IOException {
         if (!response.isOk()) {
-            String text = response.text().strip();
-            String message = "status " + response.status() + ": " + text;
-            throw ErrorTexts.reportsLeaderlessServers(text) ? new NoLeaderException(message) : new IOException(message);
+            throw new IOException(
+                    "status " + response.status() + ": " + response.text().strip());
         }
         // Without an index, the next query would not block, and the watch would busy-loop.
         return response.index().orElseThrow(() -> new IOException("response has no X-Consul-Index header"));
@@ -375,8 +366,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                     client.agent(),
                     LogSanitizer.of(reason));
         }
-        desired.recordFailure(
-                service, client.agent(), LogSanitizer.of(reason, MAX_ERROR_LENGTH), error instanceof NoLeaderException);
+        desired.recordFailure(service, client.agent(), LogSanitizer.of(reason, MAX_ERROR_LENGTH));
         agentIndex = (agentIndex + 1) % agents.size();
         clock.sleep(cursor.onFailure());
     }

@@ -297,8 +297,8 @@ public record ControllerConfig(
      * The periods for which instances stay in use after they are no longer selected.
      *
      * @param onEmpty how long the last known instances are kept when no instance is healthy
-     * @param dropsCritical whether {@code on_empty} is unset. A critical instance is then not kept while the backup is
-     *     healthy, or after HAProxy has failed to connect to it.
+     * @param dropsCritical whether {@code on_empty} is unset. An instance is then not kept after its own check has been
+     *     critical or HAProxy has had it down, and it gives way to a healthy backup.
      */
     public record Retention(Duration onEmpty, boolean dropsCritical, Duration drain) {}
 

@@ -4,8 +4,10 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.DesiredState.View;
@@ -53,7 +55,17 @@ public record Plan(
         var seen = new Observation(worker, null, false, false, null, new ConfigWriter.Written(0, null, null), null);
         var state = new ReloadState(config.haproxy().installation().config(), null, 0);
         return new Planner(new ConfigRenderer(config), seen, state, new SlotHistory())
-                .plan(desired.views(config.services()), true, 0);
+                .plan(desired.views(config.services(), usable(worker)), true, 0);
+    }
+
+    /** Returns the addresses to which a worker can send the requests of each backend. */
+    static Function<String, Set<Endpoint>> usable(@Nullable Worker worker) {
+        return key -> worker == null
+                ? Set.of()
+                : worker.slots(key).stream()
+                        .filter(Slot::isUsable)
+                        .map(Slot::endpoint)
+                        .collect(Collectors.toSet());
     }
 
     /** Returns the result of HAProxy's own check for each endpoint. */

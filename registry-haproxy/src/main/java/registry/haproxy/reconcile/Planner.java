@@ -177,7 +177,7 @@ final class Planner {
         Predicate<Slot> isConnected = worker.connected()::contains;
         List<Slot> usable = backend.reusesSlots() ? slots : SlotPlan.withoutRetired(slots, instances, isConnected);
         Admission admission = backend.check().admission();
-        var pool = new SlotPlan.Pool(usable, isConnected, history, maxKept(backend, slots.size()));
+        var pool = new SlotPlan.Pool(usable, isConnected, history, maxKept(backend, slots.size()), view.barred());
         return SlotPlan.of(view.service(), admission, instances, view.expired(), pool);
     }
 
@@ -197,7 +197,7 @@ final class Planner {
         List<DesiredServer> standIn = withheld.stream().limit(1).toList();
         Admission admission = backend.check().admission();
         Admission checked = admission == Admission.IMMEDIATE ? admission : Admission.AFTER_CHECK;
-        var pool = new SlotPlan.Pool(reserve, worker.connected()::contains, history, 0);
+        var pool = new SlotPlan.Pool(reserve, worker.connected()::contains, history, 0, Set.of());
         return SlotPlan.of(service, checked, standIn, Set.of(), pool);
     }
 

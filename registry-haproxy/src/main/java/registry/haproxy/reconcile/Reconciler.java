@@ -19,6 +19,7 @@ import registry.common.task.Clock;
 import registry.common.task.Loop;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.DesiredState.View;
+import registry.haproxy.catalog.ServerWeights.Health;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.reload.ConfigValidator;
@@ -237,7 +238,8 @@ public final class Reconciler implements AutoCloseable {
                 forgetDeadInstances(worker);
             }
             boolean hasWaited = now - configuredAt >= FIRST_RESPONSE_TIMEOUT.toNanos();
-            var plan = new Planner(renderer, seen, reload, history).plan(desired.views(watched), hasWaited, now);
+            List<View> views = desired.views(watched, Plan.usable(seen.lastKnown()));
+            var plan = new Planner(renderer, seen, reload, history).plan(views, hasWaited, now);
             lastPlan = plan;
             isBusy = apply(plan, seen, connection.session(), problems, now);
         } catch (IOException e) {
@@ -257,19 +259,20 @@ public final class Reconciler implements AutoCloseable {
     }
 
     /**
-     * Reports failed connections to the desired state. {@link SlotHistory} has removed the results of a slot's former
-     * instances from the snapshot.
+     * Reports the servers that are down to the desired state. {@link SlotHistory} has removed the results of a slot's
+     * former instances from the snapshot.
      */
     private void forgetDeadInstances(Worker worker) {
         for (ServiceConfig service : watched) {
             String backend = heldBackends.getOrDefault(service.key(), service.key());
             for (Slot slot : worker.allServers().getOrDefault(backend, List.of())) {
-                if (slot.isDownWithFailedConnection()
+                if (slot.isInService()
+                        && slot.health() == Health.FAILED
                         && slot.isManaged()
-                        && desired.recordFailedConnection(service, slot.endpoint())) {
+                        && desired.recordDown(service, slot.endpoint())) {
                     if (changeLog.tryAcquire(service.key() + " " + slot.endpoint())) {
                         log.info(
-                                "forgot critical instance after a failed connection: service={} address={}",
+                                "forgot kept instance that HAProxy has down: service={} address={}",
                                 service.key(),
                                 slot.endpoint());
                     }

@@ -43,8 +43,10 @@ public record SlotPlan(
      *     service.
      * @param maxKept the number of departing servers that may stay in service while their successors wait for a slot or
      *     a weight
+     * @param barred the addresses of the departing servers that must not stay
      */
-    record Pool(List<Slot> slots, Predicate<Slot> isConnected, SlotHistory history, int maxKept) {}
+    record Pool(
+            List<Slot> slots, Predicate<Slot> isConnected, SlotHistory history, int maxKept, Set<Endpoint> barred) {}
 
     /**
      * Returns the slots that are not retired. A slot is retired if it is out of service, has no connections, and still

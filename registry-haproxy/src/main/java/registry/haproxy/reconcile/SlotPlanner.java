@@ -71,7 +71,7 @@ final class SlotPlanner {
         instances.forEach(instance -> desired.put(instance.endpoint(), instance));
         findExistingSlots();
         assignIdleSlots();
-        List<Slot> usable = pool.slots().stream().filter(SlotPlanner::isUsable).toList();
+        List<Slot> usable = pool.slots().stream().filter(Slot::isUsable).toList();
         boolean hasOverlap = usable.stream().anyMatch(this::remainsUsable);
         boolean losesLastServer = !hasOverlap && !usable.isEmpty();
         Set<Slot> kept = losesLastServer ? Set.copyOf(serversToKeep(usable)) : Set.of();
@@ -147,7 +147,7 @@ final class SlotPlanner {
             case AWAITS_SLOT_OR_WEIGHT -> pool.maxKept();
         };
         return departing.stream()
-                .filter(slot -> !getsZeroWeight(slot))
+                .filter(slot -> !getsZeroWeight(slot) && !pool.barred().contains(slot.endpoint()))
                 .limit(limit)
                 .toList();
     }
@@ -229,9 +229,5 @@ final class SlotPlanner {
     private boolean getsZeroWeight(Slot slot) {
         DesiredServer instance = placed.get(slot.id());
         return instance != null && instance.weight() == 0 && !instance.draining();
-    }
-
-    private static boolean isUsable(Slot slot) {
-        return slot.isInService() && slot.isUp() && !slot.isDraining() && slot.weight() > 0;
     }
 }

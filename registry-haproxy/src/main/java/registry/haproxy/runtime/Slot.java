@@ -155,9 +155,9 @@ public record Slot(
         return checkStatus == L4_TIMEOUT || checkStatus == L4_CONNECTION_FAILED;
     }
 
-    /** Returns whether the server is down because a connection failed, as opposed to timing out. */
-    public boolean isDownWithFailedConnection() {
-        return isInService() && !isUp() && checkStatus == L4_CONNECTION_FAILED;
+    /** Returns whether load balancing can select the server. */
+    public boolean isUsable() {
+        return isInService() && isUp() && !isDraining() && weight > 0;
     }
 
     /**

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.IntPredicate;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -32,21 +33,27 @@ class CachedServiceModelTest {
         HEALTHY,
         DRAINING,
         CRITICAL,
+        /** The agent has failed, or a check has a warning or waits for a new result. */
+        SILENT,
         UNSELECTED,
         MISSING;
 
         boolean isListed() {
             return this == HEALTHY || this == DRAINING;
         }
+
+        boolean isFailing() {
+            return this == CRITICAL || this == SILENT;
+        }
     }
 
     private record Response(long second, long index, List<State> states) {}
 
-    /** A failed connection to an instance, which HAProxy reported after a response. */
-    private record FailedConnection(int response, int id) {}
+    /** A server that is down, which HAProxy reported after a response. */
+    private record Down(int response, int id) {}
 
     private final List<Response> history = new ArrayList<>();
-    private final Set<FailedConnection> failedConnections = new HashSet<>();
+    private final Set<Down> downs = new HashSet<>();
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
@@ -54,8 +61,6 @@ class CachedServiceModelTest {
                     on_empty: drop              | 0       | true
                     on_empty: {after: 30s}      | 30      | true
                     slots: 3                    | 1000000 | false
-                    backup: dc2                 | 1000000 | false
-                    backup: dc2, on_empty: keep | 1000000 | true
                     """)
     void servesSameInstancesAsModel(String settings, int keepSeconds, boolean isExplicit) {
         String text = "services: {web: {bind: ':80', " + settings + "}}";
@@ -64,7 +69,7 @@ class CachedServiceModelTest {
         var random = new SplittableRandom(SEED);
         for (int run = 0; run < 200; run++) {
             history.clear();
-            failedConnections.clear();
+            downs.clear();
             var cached = new CachedService("query", false);
             cached.service = config;
             var states = new ArrayList<>(List.of(State.HEALTHY, State.HEALTHY, State.MISSING));
@@ -81,23 +86,20 @@ class CachedServiceModelTest {
                 for (int read = 0; read < 2; read++) {
                     now += read * DELAY_SECONDS[random.nextInt(DELAY_SECONDS.length)];
                     Instant time = Instant.ofEpochSecond(now);
-                    boolean hasHealthyBackup = settings.contains("backup") && random.nextBoolean();
-                    boolean keepsCritical = isExplicit || !hasHealthyBackup;
                     if (!isExplicit && random.nextInt(4) == 0) {
                         int id = random.nextInt(INSTANCES);
-                        failedConnections.add(new FailedConnection(last(), id));
-                        cached.forgetIfCritical(server(id, false).endpoint());
+                        downs.add(new Down(last(), id));
+                        cached.forgetIfKept(server(id, false).endpoint());
                     }
-                    List<DesiredServer> expected = expected(now, keepSeconds, keepsCritical);
-                    assertServes(cached.view(config, hasHealthyBackup, time), expected, now);
+                    List<DesiredServer> expected = expected(now, keepSeconds, isExplicit);
+                    assertServes(cached.view(config, false, time), expected, now);
                     expected.removeIf(server -> !survivesRestart(server));
-                    CachedService restarted = CachedService.restore(cached.save(hasHealthyBackup, time));
-                    assertServes(restarted.view(config, hasHealthyBackup, time), expected, now);
+                    CachedService restarted = CachedService.restore(cached.save(time));
+                    assertServes(restarted.view(config, false, time), expected, now);
                     if (!isExplicit) {
-                        // After a restart, the cause of the keeping is known only if no data was lost.
-                        expected.forEach(server -> restarted.forgetIfCritical(server.endpoint()));
-                        expected.removeIf(server -> !server.draining() && !hasHealthy(last()) && !isDataLost(last()));
-                        assertServes(restarted.view(config, hasHealthyBackup, time), expected, now);
+                        expected.forEach(server -> restarted.forgetIfKept(server.endpoint()));
+                        expected.removeIf(server -> !server.draining() && !hasHealthy(last()));
+                        assertServes(restarted.view(config, false, time), expected, now);
                     }
                 }
             }
@@ -106,7 +108,7 @@ class CachedServiceModelTest {
 
     private void assertServes(DesiredState.View view, List<DesiredServer> expected, long now) {
         assertThat(Set.copyOf(view.instances()))
-                .as("at %d after %s and %s with seed %d", now, history, failedConnections, SEED)
+                .as("at %d after %s and %s with seed %d", now, history, downs, SEED)
                 .isEqualTo(Set.copyOf(expected));
     }
 
@@ -137,8 +139,8 @@ class CachedServiceModelTest {
             return false;
         }
         long emptySince = second(findLast(last(), this::hasHealthy) + 1);
-        boolean hasOtherInstance = history.getLast().states().stream()
-                .anyMatch(state -> state == State.DRAINING || state == State.CRITICAL);
+        boolean hasOtherInstance =
+                history.getLast().states().stream().anyMatch(state -> state == State.DRAINING || state.isFailing());
         return now - emptySince < keepSeconds
                 && emptySince - second(listed + 1) <= 60
                 && (keepsCritical || findLast(last(), at -> state(at, id) == State.CRITICAL) < listed)
@@ -148,8 +150,8 @@ class CachedServiceModelTest {
 
     /** Returns whether a response, or the time until the next one, removes an instance. */
     private boolean isGone(int id, int response, long now) {
-        if (state(response, id) == State.CRITICAL) {
-            return failedConnections.contains(new FailedConnection(response, id));
+        if (!state(response, id).isListed() && downs.contains(new Down(response, id))) {
+            return true;
         }
         if (state(response, id) != State.MISSING) {
             return state(response, id) == State.UNSELECTED;
@@ -204,16 +206,16 @@ class CachedServiceModelTest {
                 .toList();
         return new HealthResponse(
                 listed,
-                endpoints(states, State.CRITICAL),
+                endpoints(states, State::isFailing),
+                endpoints(states, State.CRITICAL::equals),
                 Set.of(),
-                Set.of(),
-                endpoints(states, State.UNSELECTED),
+                endpoints(states, State.UNSELECTED::equals),
                 List.of());
     }
 
-    private static Set<Endpoint> endpoints(List<State> states, State wanted) {
+    private static Set<Endpoint> endpoints(List<State> states, Predicate<State> wanted) {
         return IntStream.range(0, INSTANCES)
-                .filter(id -> states.get(id) == wanted)
+                .filter(id -> wanted.test(states.get(id)))
                 .mapToObj(id -> server(id, false).endpoint())
                 .collect(Collectors.toSet());
     }

@@ -9,7 +9,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -20,7 +19,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.common.task.VirtualClock;
 import registry.haproxy.config.ConfigReader;
-import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 class DesiredStateTest {
@@ -148,7 +146,7 @@ class DesiredStateTest {
         Thread.currentThread().interrupt();
         try {
             assertThat(state.applyResponse(service(""), draining(1), 7)).isEmpty();
-            state.recordFailure(service(""), AGENT, "closed", false);
+            state.recordFailure(service(""), AGENT, "closed");
         } finally {
             Thread.interrupted();
         }
@@ -165,7 +163,7 @@ class DesiredStateTest {
             for (int second = 0; second < 15; second++) {
                 // A response that ACLs have filtered is applied, and then counts as a failure.
                 state.applyResponse(web, draining(1), 7);
-                state.recordFailure(web, AGENT, "denied", false);
+                state.recordFailure(web, AGENT, "denied");
                 assertThat(state.view(web).queryFailingSince()).isEqualTo(second < 10 ? null : start);
                 clock.advance(Duration.ofSeconds(1));
             }
@@ -401,41 +399,6 @@ class DesiredStateTest {
         }
     }
 
-    @Test
-    void dropsCriticalInstancesOnlyForHealthyBackup() {
-        String text = """
-                frontends: {f: {bind: ":80"}}
-                publish: [{tag: t, frontend: f, host: "{name}.org", backup: dc2}]
-                services:
-                  near: {service: web, bind: ":81", backup: web}
-                  web: {backup: dc2}
-                  explicit: {service: web, bind: ":82", backup: web, on_empty: keep}
-                  dropping: {service: web, bind: ":83", backup: dc2, on_empty: drop}
-                """;
-        ControllerConfig config = ConfigReader.parse(Path.of("/in.yaml"), text);
-        List<ServiceConfig> services = new ArrayList<>(config.services());
-        services.addAll(config.publish().getFirst().services("web", Set.of()));
-        DesiredState state = open();
-        for (ServiceConfig service : services) {
-            state.applyResponse(service, passing(1), 7);
-            state.applyResponse(service, failing(1), 8);
-        }
-
-        assertThat(state.views(services))
-                .filteredOn(view -> !view.instances().isEmpty())
-                .extracting(view -> view.service().key())
-                .containsExactly("near", "web", "web-dc2", "explicit", "f:t:NAME.org:web", "f:t:NAME.org:web:dc2");
-
-        services.stream()
-                .filter(service -> service.key().endsWith("dc2"))
-                .forEach(service -> state.applyResponse(service, passing(2), 9));
-
-        assertThat(state.views(services))
-                .filteredOn(view -> !view.instances().isEmpty())
-                .extracting(view -> view.service().key())
-                .containsExactly("web-dc2", "explicit", "dropping-dc2", "f:t:NAME.org:web:dc2");
-    }
-
     /** The last service of a configuration with a backup datacenter is the generated one. */
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
@@ -445,7 +408,7 @@ class DesiredStateTest {
                     on_empty: {after: 1m}       | true
                     backup: dc2, on_empty: keep | true
                     """)
-    void failedConnectionEndsKeepingOnlyIfOnEmptyIsUnset(String settings, boolean isKept) {
+    void serverThatIsDownEndsKeepingOnlyIfOnEmptyIsUnset(String settings, boolean isKept) {
         String text = "services: {web: {bind: ':80', " + settings + "}}";
         ServiceConfig service =
                 ConfigReader.parse(Path.of("/in.yaml"), text).services().getLast();
@@ -453,39 +416,10 @@ class DesiredStateTest {
         state.applyResponse(service, passing(1), 7);
         state.applyResponse(service, failing(1), 8);
 
-        state.recordFailedConnection(service, passing(1).instances().getFirst().endpoint());
+        state.recordDown(service, passing(1).instances().getFirst().endpoint());
         state.applyResponse(service, failing(1), 9);
 
         assertThat(state.instances(service).orElseThrow()).hasSize(isKept ? 1 : 0);
-    }
-
-    @Test
-    void keepsCriticalInstancesWhileEditSwapsServiceAndBackup() {
-        ServiceConfig before = service("web", "backup: shop\n  shop: {}");
-        ServiceConfig after = service("shop", "backup: web\n  web: {}");
-        DesiredState state = open();
-        state.applyResponse(before, passing(1), 7);
-        state.applyResponse(before, failing(1), 8);
-        state.applyResponse(after, NONE, 8);
-
-        assertThat(state.instances(before)).contains(passing(1).instances());
-    }
-
-    @Test
-    void savedListAtEndOfBackupChainCountsAfterRestart() throws IOException {
-        String text = "services: {near: {bind: ':80', backup: web}, web: {backup: dc2}}";
-        List<ServiceConfig> chain =
-                ConfigReader.parse(Path.of("/in.yaml"), text).services();
-        DesiredState state = open();
-        state.applyResponse(chain.get(0), passing(1), 7);
-        state.applyResponse(chain.get(1), NONE, 7);
-        state.applyResponse(chain.get(2), passing(2), 7);
-        state.save();
-
-        DesiredState restarted = open();
-        restarted.applyResponse(chain.getFirst(), failing(1), 8);
-
-        assertThat(restarted.views(chain).getFirst().instances()).isEmpty();
     }
 
     /** A new instance is critical until its first check passes, so it must not be used as a fallback. */

@@ -7,7 +7,6 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -16,7 +15,9 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.api.HealthCheck;
 import registry.haproxy.StubRegistry;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
@@ -384,18 +385,29 @@ class HealthResponseTest {
         assertThat(addresses.held()).isEmpty();
     }
 
-    @Test
-    void failedConnectionEndsNoKeepingUntilWarningTurnsCritical() throws IOException {
-        var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0.1"), 80);
-        var cached = new CachedService("query", false);
-        cached.applyResponse(parse("", checked("w", "disk=passing")), 1, Instant.EPOCH);
+    @ParameterizedTest
+    @CsvSource({
+        "c=critical, true",
+        "c=unknown, true",
+        "serfHealth=critical c=critical, true",
+        "serfHealth=critical c=passing, false",
+        "disk=warning, false"
+    })
+    void onlyOwnCheckMakesFailingInstanceCritical(String checks, boolean isCritical) throws IOException {
+        HealthResponse response = parse("", checked("w", checks.split(" ", -1)));
+        assertThat(response.failing()).hasSize(1);
+        assertThat(response.critical()).hasSize(isCritical ? 1 : 0);
+    }
 
-        HealthResponse warning = parse("", checked("w", "disk=warning"));
-        cached.applyResponse(warning.withUnselected(parse("")), 2, Instant.EPOCH);
-        assertThat(cached.forgetIfCritical(endpoint)).isFalse();
-
-        cached.applyResponse(parse("", checked("w", "disk=warning", "tcp=critical")), 3, Instant.EPOCH);
-        assertThat(cached.forgetIfCritical(endpoint)).isTrue();
+    /** A malformed entry makes the parser read each entry separately. */
+    @ParameterizedTest
+    @ValueSource(strings = {"80", "99999999999"})
+    void checkThatAwaitsNewResultIsNotCritical(String otherPort) throws IOException {
+        String outdated = checked("w", "c=critical")
+                .replace("\"Status\"", "\"Output\":\"" + HealthCheck.OUTDATED_OUTPUT + "\",\"Status\"");
+        HealthResponse response = parse("", outdated, plain("other", "10.0.0.2", otherPort));
+        assertThat(response.failing()).hasSize(1);
+        assertThat(response.critical()).isEmpty();
     }
 
     @Test

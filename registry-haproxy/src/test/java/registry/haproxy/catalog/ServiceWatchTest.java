@@ -176,95 +176,12 @@ class ServiceWatchTest {
         awaitIndexes("0", "50", "0", "3");
     }
 
-    /** Each error of the backup's query lasts for a minute. */
-    @ParameterizedTest
-    @CsvSource(delimiter = '|', textBlock = """
-                    datacenter: dc2 | No cluster leader                                  | true
-                    datacenter: dc2 | Remote DC has no server; No cluster leader         | false
-                    datacenter: dc2 | Remote DC has no server                            | false
-                    datacenter: dc2 | No cluster leader; Remote DC has no server         | false
-                    datacenter: dc2 | the server at 10.2.0.1:8300 is not responding      | false
-                    datacenter: dc2 | No cluster leader: no response from 10.1.0.1:8300  | false
-                    datacenter: any | No cluster leader                                  | false
-                    service: local  | No cluster leader                                  | false
-                    """)
-    void staysOnBackupOnlyWhileItsDatacenterReportsNoLeader(String selector, String errors, boolean staysOnBackup)
-            throws Exception {
-        String text = "services: {web: {bind: ':80', backup: far}, far: {" + selector + "}}";
-        List<ServiceConfig> chain =
-                ConfigReader.parse(Path.of("/in.yaml"), text).services();
-        ServiceConfig main = chain.getFirst();
-        ServiceConfig backup = chain.getLast();
-        var clock = new VirtualClock();
-        desired = new DesiredState(directory.resolve("last-good.json"), clock);
-        var reply = new AtomicReference<>(new Reply(200, 5, instance("")));
-        var client = new RegistryClient(agent(_ -> reply.get()), null);
-        opened.add(client);
-        Function<ServiceConfig, ServiceWatch> watch =
-                each -> new ServiceWatch(List.of(client), each, Duration.ofSeconds(30), desired, _ -> {}, Clock.SYSTEM);
-        watch.apply(main).queryOnce();
-        reply.set(new Reply(200, 6, instance("http")));
-        watch.apply(main).queryOnce();
-        reply.set(new Reply(200, 7, instance("").replace("10.0.0.1", "10.2.0.1")));
-        thread = Thread.ofVirtual().start(watch.apply(backup));
-        await().until(() -> desired.view(main).instances().isEmpty());
-
-        for (String error : errors.split("; ", -1)) {
-            reply.set(new Reply(500, 0, error));
-            await().untilAsserted(() -> assertThat(desired.view(backup).error()).endsWith(error));
-            clock.advance(Duration.ofMinutes(1));
-        }
-
-        assertThat(desired.view(main).instances()).hasSize(staysOnBackup ? 0 : 1);
-        assertThat(desired.view(backup).instances()).hasSize(1);
-        assertThat(desired.view(backup).queryFailingSince()).isNotNull();
-    }
-
-    @ParameterizedTest
-    @CsvSource({"9, false, true", "10, false, false", "60, true, true"})
-    void outdatedBackupCountsAgainOnlyAfterSuccessfulQuery(
-            int unreachableSeconds, boolean isAgentDown, boolean staysOnBackup) throws Exception {
-        String text = "services: {web: {bind: ':80', backup: far}, far: {datacenter: dc2}}";
-        List<ServiceConfig> chain =
-                ConfigReader.parse(Path.of("/in.yaml"), text).services();
-        ServiceConfig main = chain.getFirst();
-        ServiceConfig backup = chain.getLast();
-        var clock = new VirtualClock();
-        desired = new DesiredState(directory.resolve("last-good.json"), clock);
-        respond(main, instance(""));
-        respond(main, instance("http"));
-        respond(backup, instance("").replace("10.0.0.1", "10.2.0.1"));
-        clock.advance(Duration.ofMinutes(1));
-        URI agent = URI.create("http://127.0.0.1:1");
-
-        desired.recordFailure(backup, agent, "unreachable", false);
-        if (isAgentDown) {
-            desired.recordFailure(main, agent, "unreachable", false);
-        }
-        clock.advance(Duration.ofSeconds(unreachableSeconds));
-        desired.recordSuccess(main);
-
-        for (int i = 0; i < 2; i++) {
-            desired.recordFailure(backup, agent, "no leader", true);
-            clock.advance(Duration.ofMinutes(1));
-            assertThat(desired.view(main).instances()).hasSize(staysOnBackup ? 0 : 1);
-        }
-        desired.recordSuccess(backup);
-        assertThat(desired.view(main).instances()).isEmpty();
-    }
-
-    private void respond(ServiceConfig config, String body) throws IOException {
-        HealthEntries entries = HealthEntries.parse(body.getBytes(UTF_8));
-        desired.applyResponse(config, HealthResponse.of(entries, config, Map.of()), 1);
-        desired.recordSuccess(config);
-    }
-
     @Test
     void successfulQueryEndsFailuresOfAnEarlierWatch() throws Exception {
         var clock = new VirtualClock();
         desired = new DesiredState(directory.resolve("last-good.json"), clock);
         URI agent = agent("5");
-        desired.recordFailure(service, agent, "denied", false);
+        desired.recordFailure(service, agent, "denied");
         clock.advance(Duration.ofMinutes(1));
         assertThat(desired.view(service).queryFailingSince()).isNotNull();
 

@@ -187,7 +187,18 @@ class PlanTest {
 
     private static View view(ServiceConfig service, boolean isKnown, List<DesiredServer> instances) {
         Instant lastResponseAt = isKnown ? Instant.EPOCH : null;
-        return new View(service, isKnown, instances, Set.of(), List.of(), Set.of(), lastResponseAt, null, null, false);
+        return new View(
+                service,
+                isKnown,
+                instances,
+                Set.of(),
+                Set.of(),
+                List.of(),
+                Set.of(),
+                lastResponseAt,
+                null,
+                null,
+                false);
     }
 
     private List<Integer> ports(String backend) {

@@ -220,7 +220,7 @@ class ReconcilerTest {
         assertThat(haproxy.changes()).containsExactly("set server a/srv1 health down");
     }
 
-    /** Makes the only instance of backend a critical. */
+    /** Makes the agent of the only instance of backend a fail. */
     private void failInstance() {
         setInstances("a", 1);
         setInstances("b");
@@ -249,15 +249,15 @@ class ReconcilerTest {
         "connection failed,           3 a 1 srv1 10.0.0.1 0 0 1 9 80 8 0 6,    false",
         "in the reserve slot,         3 a 4097 srv0 10.0.0.1 0 0 1 9 80 8 0 6, false",
         "still up after one failure,  3 a 1 srv1 10.0.0.1 2 0 1 9 80 8 0 6,    true",
-        "connection timed out,        3 a 1 srv1 10.0.0.1 0 0 1 9 80 7 0 6,    true",
-        "response timed out,          3 a 1 srv1 10.0.0.1 0 0 1 9 80 12 0 6,   true",
-        "unexpected status code,      3 a 1 srv1 10.0.0.1 0 0 1 9 80 17 0 6,   true",
+        "connection timed out,        3 a 1 srv1 10.0.0.1 0 0 1 9 80 7 0 6,    false",
+        "response timed out,          3 a 1 srv1 10.0.0.1 0 0 1 9 80 12 0 6,   false",
+        "unexpected status code,      3 a 1 srv1 10.0.0.1 0 0 1 9 80 17 0 6,   false",
         "not checked yet,             3 a 1 srv1 10.0.0.1 0 0 1 9 80 1 0 6,    true",
         "old result in maintenance,   3 a 1 srv1 10.0.0.1 0 1 1 9 80 8 0 6,    true",
         "another backend,             4 b 1 srv1 10.0.0.1 0 0 1 9 80 8 0 6,    true",
         "the user's own server,       3 a 9000 own 10.0.0.1 0 0 1 9 80 8 0 6,  true"
     })
-    void forgetsCriticalInstanceOnlyIfItsServerIsDownWithFailedConnection(String state, String row, boolean isKept) {
+    void forgetsKeptInstanceOnlyIfItsServerIsDown(String state, String row, boolean isKept) {
         failInstance();
         observeServer("3 a 1 srv1 10.0.0.1 2 0 1 9 80 6 0 6");
 

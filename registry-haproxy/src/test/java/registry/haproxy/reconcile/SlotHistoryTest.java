@@ -70,7 +70,7 @@ class SlotHistoryTest {
 
     @Test
     void reportsSameFailureAfterAdmission() {
-        var pool = new SlotPlan.Pool(observe(List.of(slot(1, null, BAD_STATUS))), _ -> false, history, 0);
+        var pool = new SlotPlan.Pool(observe(List.of(slot(1, null, BAD_STATUS))), _ -> false, history, 0, Set.of());
         var service = ConfigReader.parse(Path.of("/in.yaml"), "services: {web: {}}")
                 .services()
                 .getFirst();

@@ -61,11 +61,12 @@ class SlotPlanTest {
                 Admission.IMMEDIATE,
                 instances,
                 Set.of(endpoint(200)),
-                new SlotPlan.Pool(slots, slot -> Set.of(connected).contains(slot.name()), new SlotHistory(), 0));
+                new SlotPlan.Pool(
+                        slots, slot -> Set.of(connected).contains(slot.name()), new SlotHistory(), 0, Set.of()));
     }
 
     private static SlotPlan.Pool pool(Slot... slots) {
-        return new SlotPlan.Pool(List.of(slots), _ -> false, new SlotHistory(), 1);
+        return new SlotPlan.Pool(List.of(slots), _ -> false, new SlotHistory(), 1, Set.of());
     }
 
     private static List<SlotChange> changes(SlotPlan plan) {
@@ -199,6 +200,14 @@ class SlotPlanTest {
         assertThat(commands(plan.removals())).contains("set server web/srv2 state maint");
         assertThat(commands(plan.removals()).contains("set server web/srv1 state maint"))
                 .isNotEqualTo(keeps);
+    }
+
+    @Test
+    void doesNotKeepCriticalServerWhileSuccessorAwaitsItsCheck() {
+        var pool = new SlotPlan.Pool(
+                List.of(ready(1, 1), unused(2)), _ -> false, new SlotHistory(), 1, Set.of(endpoint(1)));
+        SlotPlan plan = SlotPlan.of(SLOTS, Admission.AFTER_CHECK, List.of(instance(2)), Set.of(), pool);
+        assertThat(commands(changes(plan))).contains("set server web/srv1 state maint");
     }
 
     @Test

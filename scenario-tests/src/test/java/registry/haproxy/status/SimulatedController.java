@@ -102,6 +102,7 @@ public final class SimulatedController {
                     true,
                     desired,
                     Set.of(),
+                    Set.of(),
                     List.of(),
                     Set.of(),
                     null,
