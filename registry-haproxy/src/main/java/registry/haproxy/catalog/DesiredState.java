@@ -18,6 +18,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -103,6 +104,16 @@ public final class DesiredState {
                     queryFailingSince,
                     stale);
         }
+    }
+
+    /**
+     * What HAProxy reports about its backends.
+     *
+     * @param usable returns the addresses to which HAProxy can send the requests of a backend
+     * @param hasOpenLink tests whether HAProxy would pass a service's requests on to its backup
+     */
+    public record Availability(Function<String, Set<Endpoint>> usable, Predicate<ServiceConfig> hasOpenLink) {
+        public static final Availability NONE = new Availability(_ -> Set.of(), _ -> false);
     }
 
     /** Returns the desired state that is persisted in the configured data directory. */
@@ -239,21 +250,17 @@ public final class DesiredState {
 
     /** Returns a consistent snapshot of several services, as if no backup were up. */
     public List<View> views(List<ServiceConfig> wanted) {
-        return views(wanted, _ -> Set.of());
+        return views(wanted, Availability.NONE);
     }
 
-    /**
-     * Returns a consistent snapshot of several services, which include their backups.
-     *
-     * @param usable returns the addresses to which HAProxy can send the requests of a backend
-     */
-    public synchronized List<View> views(List<ServiceConfig> wanted, Function<String, Set<Endpoint>> usable) {
+    /** Returns a consistent snapshot of several services, which include their backups. */
+    public synchronized List<View> views(List<ServiceConfig> wanted, Availability haproxy) {
         Map<String, ServiceConfig> byKey = new HashMap<>();
         wanted.forEach(service -> byKey.put(service.key(), service));
         List<View> views = new ArrayList<>();
         for (ServiceConfig service : wanted) {
             CachedService cached = entryFor(service);
-            boolean yields = cached.yieldsToBackup(service) && reachesHealthyBackup(service, byKey, usable);
+            boolean yields = cached.yieldsToBackup(service) && reachesHealthyBackup(service, byKey, haproxy);
             views.add(cached.view(service, yields, clock.now()));
         }
         return views;
@@ -262,16 +269,18 @@ public final class DesiredState {
     /** Returns whether the requests that pass a service by would reach an instance that is up and not kept. */
     @GuardedBy("this")
     private boolean reachesHealthyBackup(
-            ServiceConfig service, Map<String, ServiceConfig> byKey, Function<String, Set<Endpoint>> usable) {
+            ServiceConfig service, Map<String, ServiceConfig> byKey, Availability haproxy) {
+        boolean isOpen = haproxy.hasOpenLink().test(service);
         Set<String> visited = new HashSet<>();
         ServiceConfig backup = byKey.get(service.failover().standby());
         // During an edit, entries of the old and the new configuration can form a cycle.
         while (backup != null && visited.add(backup.key())) {
             CachedService cached = entryFor(backup);
-            Set<Endpoint> up = usable.apply(backup.key());
+            Set<Endpoint> up = haproxy.usable().apply(backup.key());
             if (!up.isEmpty() && !cached.yieldsToBackup(backup)) {
-                return cached.healthy().anyMatch(up::contains);
+                return isOpen && cached.healthy().anyMatch(up::contains);
             }
+            isOpen &= haproxy.hasOpenLink().test(backup);
             backup = byKey.get(backup.failover().standby());
         }
         return false;

@@ -4,12 +4,12 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.catalog.DesiredState.Availability;
 import registry.haproxy.catalog.DesiredState.View;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.catalog.ServerWeights.Health;
@@ -58,14 +58,20 @@ public record Plan(
                 .plan(desired.views(config.services(), usable(worker)), true, 0);
     }
 
-    /** Returns the addresses to which a worker can send the requests of each backend. */
-    static Function<String, Set<Endpoint>> usable(@Nullable Worker worker) {
-        return key -> worker == null
-                ? Set.of()
-                : worker.slots(key).stream()
+    /** Returns the servers to which a worker can send requests. */
+    static Availability usable(@Nullable Worker worker) {
+        if (worker == null) {
+            return Availability.NONE;
+        }
+        return new Availability(
+                key -> worker.slots(key).stream()
                         .filter(Slot::isUsable)
                         .map(Slot::endpoint)
-                        .collect(Collectors.toSet());
+                        .collect(Collectors.toSet()),
+                // The server that leads to a backup has the backup's name.
+                service -> worker.allServers().getOrDefault(service.key(), List.of()).stream()
+                        .anyMatch(server ->
+                                server.name().equals(service.failover().backup()) && server.isUp()));
     }
 
     /** Returns the result of HAProxy's own check for each endpoint. */

@@ -9,10 +9,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import registry.common.task.Clock;
+import registry.haproxy.catalog.DesiredState.Availability;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
@@ -50,6 +52,23 @@ class BackupChainModelTest {
         }
     }
 
+    @Test
+    void keptInstanceServesUntilHaproxyPassesRequestsToTheBackup(@TempDir Path directory) {
+        List<ServiceConfig> chain = ConfigReader.parse(Path.of("/in.yaml"), "services: {web: {backup: dc2}}")
+                .services();
+        var desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
+        desired.applyResponse(chain.getFirst(), response(0, State.HEALTHY), 5);
+        desired.applyResponse(chain.getFirst(), response(0, State.AGENT_FAILED), 6);
+        desired.applyResponse(chain.getLast(), response(1, State.HEALTHY), 6);
+
+        for (boolean isOpen : List.of(false, true)) {
+            var haproxy = new Availability(_ -> Set.of(endpoint(1)), _ -> isOpen);
+            assertThat(desired.views(chain, haproxy).getFirst().instances())
+                    .extracting(DesiredServer::draining)
+                    .containsExactly(isOpen);
+        }
+    }
+
     /** Returns the position of the service that should get the requests, or -1. */
     private static int expected(List<State> states, boolean middleKeeps) {
         int lastResort = -1;
@@ -79,7 +98,7 @@ class BackupChainModelTest {
         List<Boolean> serves = new ArrayList<>();
         for (int pass = 0; pass < 3; pass++) {
             serves.clear();
-            for (DesiredState.View view : desired.views(chain, usable::get)) {
+            for (DesiredState.View view : desired.views(chain, new Availability(usable::get, _ -> true))) {
                 int i = serves.size();
                 serves.add(states.get(i) != State.DOWN
                         && view.instances().stream().anyMatch(DesiredServer::takesRequests));
