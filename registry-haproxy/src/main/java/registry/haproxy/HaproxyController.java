@@ -6,6 +6,7 @@ import java.lang.ProcessBuilder.Redirect;
 import java.net.InetSocketAddress;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -22,12 +23,13 @@ import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
-import registry.haproxy.reconcile.PublishedServices;
 import registry.haproxy.reconcile.Reconciler;
+import registry.haproxy.reconcile.ServiceListWatch;
 import registry.haproxy.reload.HaproxyProbe;
 import registry.haproxy.runtime.HaproxyProcess;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.WorkerApi;
+import registry.haproxy.status.EditVerdict;
 import registry.haproxy.status.ReportPublisher;
 import registry.haproxy.status.ReportPublisher.Ending;
 import registry.haproxy.status.StatusBoard;
@@ -47,7 +49,6 @@ final class HaproxyController implements AutoCloseable {
     private final FileChannel lockFile;
     private final Reconciler reconciler;
     private final CatalogWatches catalogWatches;
-    private final PublishedServices published;
 
     private final @Nullable HaproxyProcess process;
     private final @Nullable StatusServer statusServer;
@@ -77,6 +78,7 @@ final class HaproxyController implements AutoCloseable {
         Path dataDir = config.dataDir();
         Files.createDirectories(dataDir);
         lockFile = lock(dataDir);
+        EditVerdict.delete(dataDir);
         HaproxyConfig haproxy = config.haproxy();
         process = supervise && masterSocket != null
                 ? new HaproxyProcess(haproxy, masterSocket, haproxyOutput, Clock.SYSTEM)
@@ -91,15 +93,10 @@ final class HaproxyController implements AutoCloseable {
         reconciler = new Reconciler(
                 config, desired, catalogWatches::watch, probe, board, Clock.SYSTEM, this::onPass, this::onCrash);
         publisher = new ReportPublisher(dataDir, catalogWatches::clients, board::latest, Clock.SYSTEM);
-        published = new PublishedServices(
-                config,
-                desired,
-                catalogWatches::clients,
-                reconciler::updateConfig,
-                probe::reloadRequests,
-                Clock.SYSTEM);
-        published.updateConfig(config);
-        publishWatch = Thread.ofVirtual().name("published-services").unstarted(published);
+        publishWatch = Thread.ofVirtual()
+                .name("published-services")
+                .unstarted(new ServiceListWatch(
+                        reconciler.configurations(), catalogWatches::clients, probe::reloadRequests, Clock.SYSTEM));
     }
 
     private void wakeReconciler() {
@@ -138,6 +135,27 @@ final class HaproxyController implements AutoCloseable {
         }
     }
 
+    /**
+     * Returns whether a process is the controller of a directory. A recorded ID can be outdated, or belong to another
+     * container.
+     */
+    static boolean isController(long pid, Path dataDir) throws IOException {
+        try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(Path.of("/proc/" + pid + "/fd"))) {
+            for (Path descriptor : descriptors) {
+                try {
+                    if (Files.isSameFile(descriptor, dataDir.resolve(LOCK_FILE))) {
+                        return true;
+                    }
+                } catch (NoSuchFileException e) {
+                    // The process has just closed this descriptor.
+                }
+            }
+            return false;
+        } catch (NoSuchFileException e) {
+            return false;
+        }
+    }
+
     void start() {
         reconciler.start();
         publishWatch.start();
@@ -166,9 +184,9 @@ final class HaproxyController implements AutoCloseable {
     }
 
     /**
-     * Applies a new configuration. Changes to the paths or the metrics address are logged and take effect only after a
-     * restart. The running components keep using the original paths, so the generated HAProxy configuration must use
-     * them too.
+     * Submits an edit of the configuration. Changes to the paths or the metrics address are logged and take effect only
+     * after a restart. The running components keep using the original paths, so the generated HAProxy configuration
+     * must use them too.
      */
     void updateConfig(ControllerConfig config) {
         notifier.reloading();
@@ -176,8 +194,13 @@ final class HaproxyController implements AutoCloseable {
         if (!ignoredKeys.isEmpty()) {
             log.warn("some configuration changes need a restart to take effect: keys={}", ignoredKeys);
         }
-        published.updateConfig(config.withStartupSettingsOf(startupConfig));
+        reconciler.configurations().update(config.withStartupSettingsOf(startupConfig), ignoredKeys);
         notifier.reloaded();
+    }
+
+    /** Records that the configuration file has become invalid, which changes nothing else. */
+    void recordInvalidConfig(String error) {
+        reconciler.configurations().recordInvalid(error);
     }
 
     /** Returns the latest status report. */

@@ -38,6 +38,7 @@ public final class HaproxyMain {
             "run", RunCommand::run,
             "dry-run", DryRunCommand::run,
             "check", CheckCommand::run,
+            "reload", ReloadCommand::run,
             "status", StatusCommand::run);
 
     private static final Map<String, String> ALIASES = Map.of("dry", "dry-run");

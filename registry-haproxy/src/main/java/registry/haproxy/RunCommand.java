@@ -43,7 +43,7 @@ final class RunCommand {
         }
     }
 
-    private static void reloadConfig(Flags flags, HaproxyController controller) {
+    private static synchronized void reloadConfig(Flags flags, HaproxyController controller) {
         try {
             controller.updateConfig(HaproxyMain.readConfig(flags));
             log.info("reloaded configuration: path={}", HaproxyMain.configFile(flags));
@@ -52,6 +52,7 @@ final class RunCommand {
                     "failed to reload configuration, keeping the previous one: path={} errors:\n{}",
                     HaproxyMain.configFile(flags),
                     e.getMessage());
+            controller.recordInvalidConfig(String.valueOf(e.getMessage()));
         }
     }
 

@@ -93,7 +93,7 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule onlyListedClassesSelectSystemClock = noClasses()
             .that()
-            .haveNameNotMatching(".*\\.(CatalogWatches|DesiredState|HaproxyController|PublishedServices)")
+            .haveNameNotMatching(".*\\.(CatalogWatches|DesiredState|HaproxyController|ReloadCommand)")
             .should()
             .accessFieldWhere(describe(
                     "it is a system clock", access -> access.getTargetOwner().isEquivalentTo(Clock.class)));

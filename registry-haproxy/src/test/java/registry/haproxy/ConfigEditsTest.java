@@ -4,10 +4,10 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -19,19 +19,25 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ConfigSource;
 import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.runtime.MasterCli;
+import registry.haproxy.status.EditVerdict;
 
 /**
- * Edits {@code publish} and {@code services} while a client sends requests through a real HAProxy. Each response must
- * be the one that a model of the routing guide gives for the running or the new configuration, even if the reload
- * fails.
+ * Edits {@code publish}, {@code services} and the template while a client sends requests through a real HAProxy. Each
+ * response must be the one that a model of the routing guide gives for the running or the new configuration. An edit
+ * that is refused, or waits for the registry, must change nothing and delay nothing, also across restarts.
  */
 final class ConfigEditsTest extends ControllerFixture {
     private static final long SEED = Long.getLong("registry.seed", 1);
@@ -52,12 +58,17 @@ final class ConfigEditsTest extends ControllerFixture {
 
     private record Entry(String key, String route, String service, String version) {}
 
-    private record Config(List<Rule> rules, List<Entry> entries) {
+    /** A configuration. Its template adds the number {@code template} to each response. */
+    private record Config(List<Rule> rules, List<Entry> entries, int template) {
+        Config(List<Rule> rules, List<Entry> entries) {
+            this(rules, entries, 0);
+        }
+
         static Config of(Rule... rules) {
             return new Config(List.of(rules), List.of());
         }
 
-        /** Returns the service and version that must respond to a request. */
+        /** Returns the template, service and version that must respond to a request. */
         String select(String request) {
             Map<String, String> routes = new HashMap<>();
             entries.forEach(each -> routes.put(each.route(), each.service() + each.version()));
@@ -69,13 +80,15 @@ final class ConfigEditsTest extends ControllerFixture {
                     }
                 }
             }
-            return Stream.of(host(request), host(request).replaceFirst("\\w+", "*"), "*")
-                    .flatMap(host -> routes.keySet().stream()
-                            .filter((host + path(request))::startsWith)
-                            .sorted(Comparator.comparingInt(String::length).reversed()))
-                    .findFirst()
-                    .map(routes::get)
-                    .orElse("fallback");
+            return template + " "
+                    + Stream.of(host(request), host(request).replaceFirst("\\w+", "*"), "*")
+                            .flatMap(host -> routes.keySet().stream()
+                                    .filter((host + path(request))::startsWith)
+                                    .sorted(Comparator.comparingInt(String::length)
+                                            .reversed()))
+                            .findFirst()
+                            .map(routes::get)
+                            .orElse("fallback");
         }
 
         private boolean mayUse(String host, String service) {
@@ -101,8 +114,16 @@ final class ConfigEditsTest extends ControllerFixture {
         NONE,
         /** {@code haproxy -c} rejects the configuration. */
         INVALID,
+        INVALID_TEMPLATE,
         /** The configuration is valid, but HAProxy fails to load it. */
         PORT_IN_USE
+    }
+
+    private enum Restart {
+        NONE,
+        CONTROLLER,
+        HAPROXY,
+        BOTH
     }
 
     private final Random random = Random.from(new SplittableRandom(SEED));
@@ -113,20 +134,20 @@ final class ConfigEditsTest extends ControllerFixture {
     private ServerSocket usedPort;
     private int generation;
     private int requests;
+    private int probes;
     private Config running;
+    private ControllerConfig submitted;
     private String defaultKey = "main";
 
     /** The configurations that may determine a response. */
     private List<Config> allowed = List.of();
 
-    /** Whether HAProxy may be trying to bind a port, during which it refuses connections. */
+    /** Whether HAProxy may be restarting or trying to bind a port, during which it refuses connections. */
     private boolean mayRefuse;
 
     @BeforeEach
     void registerInstances() throws IOException {
         usedPort = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-        instances.put("fallback", new BackendServer("fallback"));
-        registry.put("fallback", "f", "127.0.0.1", instances.get("fallback").port());
         SERVICES.forEach(service -> TAGS.forEach(tag -> registry.tag(service, tag)));
         replaceInstances();
     }
@@ -143,7 +164,7 @@ final class ConfigEditsTest extends ControllerFixture {
     @Test
     @Tag("verify")
     void randomEditsNeverMisroute() throws IOException {
-        editAtRandom(16);
+        editAtRandom(12);
     }
 
     @Test
@@ -178,13 +199,13 @@ final class ConfigEditsTest extends ControllerFixture {
 
         apply(withEntry("v2", "*/api/"), Fault.NONE, false);
         apply(withEntry("v2", "shop.org/api/"), Fault.NONE, false);
-        // A selector also applies while the reload for an unrelated rule fails.
+        assertThat(loadedVersion()).isEqualTo(version);
+
+        // A selector does not apply while the rest of its edit is refused.
         var unrelated = new Rule("public", "{name}.test/", "v1");
         Config next = withEntry("v1", "shop.org/api/");
         apply(new Config(List.of(unrelated, next.rules().getFirst()), next.entries()), Fault.INVALID, false);
-
-        awaitCondition(() -> send("shop.org/").startsWith("shopv1"));
-        assertThat(loadedVersion()).isEqualTo(version);
+        assertThat(send("shop.org/")).startsWith("0 shopv2");
     }
 
     @Test
@@ -194,12 +215,7 @@ final class ConfigEditsTest extends ControllerFixture {
         begin(entry);
         apply(Config.of(new Rule("public", "{name}.org/", "v1")), Fault.NONE, false);
 
-        registry.stop();
-        Config retagged = Config.of(new Rule("edge", "{name}.org/", "v1"));
-        controller.updateConfig(parse(retagged, Fault.NONE));
-        awaitCondition(() -> controller.report().path("problem").asText().contains("postponed"));
-        registry.start();
-        awaitCondition(() -> serving("web:edge:NAME.org:shop").stream().anyMatch(port -> port > 0));
+        applyDuringOutage(Config.of(new Rule("edge", "{name}.org/", "v1")), false);
 
         apply(entry, Fault.NONE, true);
     }
@@ -217,6 +233,32 @@ final class ConfigEditsTest extends ControllerFixture {
 
         String address = ":" + instances.get("shopv1#" + generation).port() + " ";
         await().until(() -> file().contains(address) && !file().contains("frontend extra"));
+    }
+
+    @Test
+    @Tag("verify")
+    void editThatFailedToLoadDelaysNothingAfterRestartOfBothPrograms() throws IOException {
+        begin(withEntry("v1", "*/api/"));
+        apply(withEntry("v2", "*/api/"), Fault.PORT_IN_USE, false);
+
+        restart(Restart.BOTH, Fault.PORT_IN_USE);
+
+        awaitRefusal();
+        assertPublishesAndGrows();
+    }
+
+    @Test
+    @Tag("verify")
+    void routeChangesDuringOutageAndSurvivesRestart() throws IOException {
+        begin(withEntry("v1", "*/api/"));
+        registry.stop();
+        Config moved = withEntry("v1", "shop.org/api/");
+        submit(moved, Fault.NONE, false);
+        awaitApplied(moved);
+
+        restart(Restart.BOTH, Fault.NONE);
+
+        awaitApplied(moved);
     }
 
     @Test
@@ -267,7 +309,21 @@ final class ConfigEditsTest extends ControllerFixture {
                 config = changed.isValid() ? changed : config;
             }
             Fault fault = random.nextBoolean() ? Fault.NONE : pick(List.of(Fault.values()));
-            apply(config, fault, random.nextInt(5) == 0);
+            boolean byRestart = random.nextInt(5) == 0;
+            Restart restart = pick(List.of(Restart.values()));
+            if (fault == Fault.NONE && random.nextInt(3) == 0) {
+                applyDuringOutage(config, byRestart, restart);
+                continue;
+            }
+            apply(config, fault, byRestart);
+            if (fault != Fault.NONE) {
+                restart(restart, fault);
+                awaitRefusal();
+                // More would exceed the rate limit for publishing.
+                if (probes < 15) {
+                    assertPublishesAndGrows();
+                }
+            }
         }
     }
 
@@ -276,7 +332,10 @@ final class ConfigEditsTest extends ControllerFixture {
         List<Entry> entries = new ArrayList<>(config.entries());
         var rule = new Rule(pick(TAGS), pick(PATTERNS), pick(VERSIONS));
         var entry = new Entry(pick(List.of("one", "two", "three")), pick(ROUTES), pick(SERVICES), pick(VERSIONS));
-        switch (random.nextInt(8)) {
+        switch (random.nextInt(9)) {
+            case 8 -> {
+                return new Config(rules, entries, config.template() + 1);
+            }
             case 0, 1 -> rules.add(random.nextInt(rules.size() + 1), rule);
             case 2 -> entries.add(random.nextInt(entries.size() + 1), entry);
             case 3 -> {
@@ -299,7 +358,7 @@ final class ConfigEditsTest extends ControllerFixture {
                         sometimes(entry.service(), old.service()),
                         sometimes(entry.version(), old.version())));
         }
-        return new Config(rules, entries);
+        return new Config(rules, entries, config.template());
     }
 
     private String sometimes(String changed, String unchanged) {
@@ -311,79 +370,145 @@ final class ConfigEditsTest extends ControllerFixture {
     }
 
     private void begin(Config config) throws IOException {
-        start(parse(config, Fault.NONE));
+        submitted = parse(config, Fault.NONE);
+        start(submitted);
         awaitApplied(config);
         var _ = client.scheduleWithFixedDelay(this::checkNextRequest, 0, 5, MILLISECONDS);
     }
 
-    private synchronized void allow(Config next, Fault fault, boolean byRestart) {
-        log.add("%s with fault %s%s".formatted(next, fault, byRestart ? ", restart" : ""));
+    private synchronized void allow(Config next) {
         allowed = Stream.concat(allowed.stream(), Stream.of(next)).toList();
-        mayRefuse |= fault == Fault.PORT_IN_USE;
+    }
+
+    private synchronized void setMayRefuse(boolean value) {
+        mayRefuse = value;
     }
 
     private void submit(Config next, Fault fault, boolean byRestart) throws IOException {
-        allow(next, fault, byRestart);
+        log.add("%s with fault %s".formatted(next, fault));
+        if (fault == Fault.NONE) {
+            allow(next);
+        }
+        submitted = parse(next, fault);
         if (byRestart) {
-            controller.detach();
-            start(parse(next, fault));
+            restart(Restart.CONTROLLER, fault);
         } else {
-            controller.updateConfig(parse(next, fault));
+            setMayRefuse(fault == Fault.PORT_IN_USE);
+            controller.updateConfig(submitted);
         }
     }
 
+    /** Restarts a program. The controller starts with the last file, and tries to apply it again. */
+    private void restart(Restart kind, Fault fault) throws IOException {
+        log.add("restart " + kind);
+        if (kind == Restart.NONE) {
+            return;
+        }
+        setMayRefuse(kind != Restart.CONTROLLER || fault == Fault.PORT_IN_USE);
+        if (kind == Restart.HAPROXY) {
+            // A restart loads the file, which follows the servers with a short delay.
+            String address = ":" + instances.get("fallback#" + generation).port() + " ";
+            await().until(() -> file().contains(address) && !file().contains("frontend extra"));
+            MasterCli.Processes killed = processes();
+            RealHaproxy.kill(killed.pid());
+            killed.workers().forEach(RealHaproxy::kill);
+            await().until(this::masterPid, pid -> pid > 0 && pid != killed.pid());
+            return;
+        }
+        if (kind == Restart.BOTH) {
+            controller.close();
+        } else {
+            controller.detach();
+        }
+        start(submitted);
+    }
+
     private void apply(Config next, Fault fault, boolean byRestart) throws IOException {
-        JsonNode previousVersion = controller.report().path("desiredVersion");
         submit(next, fault, byRestart);
         if (fault == Fault.NONE) {
             awaitApplied(next);
-            return;
+        } else {
+            awaitRefusal();
         }
-        awaitCondition(() -> {
-            JsonNode report = controller.report();
-            return report.path("problem").asText().matches("(?s).*(haproxy -c|could not load).*")
-                    && !report.path("desiredVersion").equals(previousVersion);
-        });
-        // Instance changes must still reach the running configuration.
+    }
+
+    /** Waits until the last edit is refused, and asserts that instance changes reach the running configuration. */
+    private void awaitRefusal() throws IOException {
+        awaitVerdict(verdict -> String.valueOf(verdict.reason()).matches("(?s).*(haproxy -c|could not load).*"));
         replaceInstances();
-        awaitResponsesOf(List.of(running, next));
+        awaitResponsesOf(running);
+    }
+
+    /** Asserts that a new service is published, and that its backend then gets more slots. */
+    private void assertPublishesAndGrows() {
+        String name = "late" + ++probes;
+        String backend = "web:late:NAME.late:" + name;
+        registry.put(name, "0", "127.0.0.1", 20000);
+        registry.tag(name, "late");
+        awaitCondition(() -> serving(backend).contains(20000));
+        IntStream.rangeClosed(1, 9).forEach(id -> registry.put(name, "" + id, "127.0.0.1", 20000 + id));
+        awaitCondition(() -> serving(backend).size() == 10);
     }
 
     /** Submits an edit that cannot be applied until the registry responds again. */
     private void applyDuringOutage(Config next, boolean byRestart) throws IOException {
+        assertThat(applyDuringOutage(next, byRestart, Restart.NONE))
+                .as("waited")
+                .isTrue();
+    }
+
+    /** Submits an edit while the registry is down, and returns whether the edit has waited for it. */
+    private boolean applyDuringOutage(Config next, boolean byRestart, Restart restart) throws IOException {
+        log.add("outage");
         registry.stop();
         submit(next, Fault.NONE, byRestart);
-        awaitCondition(() -> controller.report().path("problem").asText().contains("postponed"));
+        boolean waits = !awaitVerdict(verdict -> verdict.live() || verdict.reason() != null)
+                .live();
+        if (waits) {
+            assertThat(REQUESTS)
+                    .as("seed %d after %s", SEED, log)
+                    .allMatch(request -> isSelected(request, send(request), List.of(running)));
+            awaitResponsesOf(running);
+            restart(restart, Fault.NONE);
+            awaitVerdict(verdict -> String.valueOf(verdict.reason()).contains("waits until"));
+            awaitResponsesOf(running);
+            allow(next);
+        }
         registry.start();
         awaitApplied(next);
+        return waits;
     }
 
     private void awaitApplied(Config config) {
-        awaitCondition(() -> {
-            JsonNode report = controller.report();
-            return report.path("inSync").asBoolean()
-                    && report.path("statsPage").asText().equals(statsPage());
-        });
-        awaitResponsesOf(List.of(config));
+        awaitVerdict(EditVerdict::live);
+        awaitResponsesOf(config);
         running = config;
-        synchronized (this) {
-            mayRefuse = false;
-        }
     }
 
-    /** Returns a setting that identifies the latest edit in the report, and has no effect on HAProxy. */
+    private EditVerdict awaitVerdict(Predicate<EditVerdict> condition) {
+        String fingerprint = ConfigSource.of(submitted).fingerprint();
+        var last = new AtomicReference<EditVerdict>();
+        awaitCondition(() -> {
+            last.set(EditVerdict.read(submitted.dataDir()));
+            return last.get() != null && fingerprint.equals(last.get().fingerprint()) && condition.test(last.get());
+        });
+        return last.get();
+    }
+
+    /** Returns a setting that identifies the latest edit, and has no effect on HAProxy. */
     private String statsPage() {
         return "http://edit/" + log.size();
     }
 
-    /** Waits until only the latest instances respond, and allows only these configurations. */
-    private void awaitResponsesOf(List<Config> configs) {
+    /** Waits until only the latest instances respond, and allows only this configuration. */
+    private void awaitResponsesOf(Config config) {
         awaitCondition(() -> REQUESTS.stream().allMatch(request -> {
             String response = send(request);
-            return isSelected(request, response, configs) && response.matches("fallback|.*#" + generation);
+            return isSelected(request, response, List.of(config)) && response.endsWith("#" + generation);
         }));
         synchronized (this) {
-            allowed = configs;
+            allowed = List.of(config);
+            mayRefuse = false;
         }
     }
 
@@ -406,10 +531,11 @@ final class ConfigEditsTest extends ControllerFixture {
         return configs.stream().anyMatch(config -> response.startsWith(config.select(request)));
     }
 
-    /** Returns the name of the instance that responds, or else the error. */
+    /** Returns the number of the template and the name of the instance that responds, or else the error. */
     private String send(String request) {
         try {
-            return httpGet(frontend, host(request), path(request)).replaceFirst("(?s)^HTTP/1.1 200.*\n", "");
+            return httpGet(frontend, host(request), path(request))
+                    .replaceFirst("(?s)^HTTP/1.1 200.*x-template: (\\d+).*\n", "$1 ");
         } catch (IOException e) {
             return e.toString();
         }
@@ -418,6 +544,9 @@ final class ConfigEditsTest extends ControllerFixture {
     /** Registers each instance at a new address. The former addresses keep responding. */
     private void replaceInstances() throws IOException {
         generation++;
+        var fallback = new BackendServer("fallback#" + generation);
+        instances.put("fallback#" + generation, fallback);
+        registry.put("fallback", "f", "127.0.0.1", fallback.port());
         for (String service : SERVICES) {
             for (String version : VERSIONS) {
                 String name = service + version + "#" + generation;
@@ -432,14 +561,22 @@ final class ConfigEditsTest extends ControllerFixture {
     }
 
     /** Each fault contains a new number, so that it results in a new configuration version. */
-    private ControllerConfig parse(Config config, Fault fault) {
+    private ControllerConfig parse(Config config, Fault fault) throws IOException {
+        Files.writeString(directory.resolve("template"), """
+                global
+                    set-var proc.template int(%d)
+                    %s
+                defaults
+                    @defaults
+                """.formatted(
+                        config.template(), fault == Fault.INVALID_TEMPLATE ? "typo" + log.size() : ""));
         var text = new StringBuilder(
                 """
                         agents: %s
                         data_dir: data
-                        haproxy: {config: haproxy.cfg, socket: ha.sock, master_socket: master.sock, binary: %s, stats_page: "%s"}
+                        haproxy: {config: haproxy.cfg, socket: ha.sock, master_socket: master.sock, binary: %s, stats_page: "%s", template: template, max_connections: 100}
                         frontends:
-                          web: {bind: "127.0.0.1:%d", default: %s}
+                          web: {bind: "127.0.0.1:%d", default: %s, frontend: "http-after-response set-header X-Template %%[var(proc.template)]"}
                         """.formatted(registry.uri(), RealHaproxy.binary(), statsPage(), frontend, defaultKey));
         if (fault == Fault.PORT_IN_USE) {
             text.append("  extra%d: {bind: '127.0.0.1:%d'}\n".formatted(log.size(), usedPort.getLocalPort()));
@@ -456,7 +593,7 @@ final class ConfigEditsTest extends ControllerFixture {
                                     host(entry.route()),
                                     path(entry.route())));
         }
-        text.append(config.rules().isEmpty() ? "" : "publish:\n");
+        text.append("publish:\n  - {tag: late, frontend: web, host: '{name}.late', check: {type: none}}\n");
         for (Rule rule : config.rules()) {
             text.append(
                     "  - {tag: %s, meta: {version: %s}, frontend: web, host: '%s', path: '%s', check: {type: none}}\n"

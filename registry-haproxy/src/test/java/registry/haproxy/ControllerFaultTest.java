@@ -521,8 +521,7 @@ final class ControllerFaultTest extends ControllerFixture {
                 config.frontends(),
                 config.publish(),
                 config.services(),
-                List.of(),
-                false);
+                List.of());
     }
 
     @Test

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.status.EditVerdict;
 
 /** Tests for service updates, routing, publishing, metrics and TLS. */
 @Tag("verify")
@@ -47,6 +48,9 @@ final class HaproxyControllerTest extends ControllerFixture {
             var response = sendSlowRequest();
             await().until(() -> !slow.lastRequest().isEmpty());
             controller.updateConfig(config(web("drain: 10m")));
+            await().until(
+                            () -> EditVerdict.read(directory.resolve("data")),
+                            verdict -> verdict != null && verdict.reading() == 1 && verdict.live());
 
             controller.close();
             controller = null;

@@ -26,7 +26,9 @@ import registry.common.task.VirtualClock;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
-import registry.haproxy.reconcile.PublishedServices;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.reconcile.Configurations;
+import registry.haproxy.reconcile.ServiceListWatch;
 
 /** Verifies the rate limit for publishing. The tests run in turn because they share a logger. */
 @Tag("verify")
@@ -34,7 +36,7 @@ import registry.haproxy.reconcile.PublishedServices;
 class PublishLimitTest extends ControllerFixture {
     private static final String RULE = "publish: [{tag: public, frontend: entrance, host: '{name}.org'}]";
 
-    private final Logger log = (Logger) LoggerFactory.getLogger(PublishedServices.class);
+    private final Logger log = (Logger) LoggerFactory.getLogger(ServiceListWatch.class);
     private final List<String> loggedPauses = new CopyOnWriteArrayList<>();
     private final AppenderBase<ILoggingEvent> appender = new AppenderBase<>() {
         @Override
@@ -46,7 +48,9 @@ class PublishLimitTest extends ControllerFixture {
     };
 
     private final VirtualClock clock = new VirtualClock();
-    private final List<ControllerConfig> changes = new ArrayList<>();
+    private final List<List<ServiceConfig>> changes = new ArrayList<>();
+
+    private Configurations configurations;
 
     /** The number of changes that preceded each pause. */
     private final List<Integer> pauses = new ArrayList<>();
@@ -67,7 +71,7 @@ class PublishLimitTest extends ControllerFixture {
         publish(25, () -> changes.size() / 3, "s");
 
         assertThat(pauses).isEmpty();
-        assertThat(changes.getLast().services()).hasSize(1 + 25);
+        assertThat(changes.getLast()).hasSize(1 + 25);
     }
 
     @Test
@@ -134,15 +138,12 @@ class PublishLimitTest extends ControllerFixture {
             }
             register.run();
         };
+        configurations =
+                new Configurations(config, null, DesiredState.of(config), () -> changes.add(configurations.services()));
         register.run();
         try (var agent = new RegistryClient(registry.uri(), null)) {
-            new PublishedServices(
-                            config,
-                            DesiredState.of(config),
-                            () -> List.of(agent),
-                            changes::add,
-                            reloadRequests,
-                            new SleeplessClock(clock, sleeper))
+            new ServiceListWatch(
+                            configurations, () -> List.of(agent), reloadRequests, new SleeplessClock(clock, sleeper))
                     .run();
         }
         assertThat(loggedPauses).hasSameSizeAs(pauses);

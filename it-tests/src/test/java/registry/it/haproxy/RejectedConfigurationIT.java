@@ -7,6 +7,7 @@ import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.it.fixture.AgentProcess;
 import registry.testsupport.RequiresPrograms;
 
-/** Tests the health summary while HAProxy rejects a new configuration. */
+/** Tests the health summary while HAProxy rejects an edit, or a file that it reads itself. */
 @RequiresPrograms("haproxy")
 final class RejectedConfigurationIT {
     @TempDir
@@ -39,11 +40,13 @@ final class RejectedConfigurationIT {
     }
 
     @Test
-    void reportsInstancesWithoutSlotUntilConfigurationIsFixed() throws Exception {
+    void reportsInstancesWithoutSlotWhileMissingFileBlocksReload() throws Exception {
+        Path blocked = Files.writeString(directory.resolve("blocked.acl"), "192.0.2.1\n");
+        String valid = ", backend: ['http-request deny if { src -f %s }']".formatted(blocked);
         try (AgentProcess agent = AgentProcess.agent().start();
                 HaproxyEnvironment site = HaproxyEnvironment.start(directory, agent, created -> {
                     register(created, 1);
-                    configure(created, "");
+                    configure(created, valid);
                 })) {
             HaproxyEnvironment.await(site::isInSync);
             configure(site, ", backend: [http-request nonsense]");
@@ -51,11 +54,13 @@ final class RejectedConfigurationIT {
             await().untilAsserted(() -> assertThat(summary(agent)).contains("haproxy_error"));
             assertThat(summary(agent)).doesNotContain("no traffic");
 
+            Files.delete(blocked);
             for (int number = 2; number <= 10; number++) {
                 register(site, number);
             }
             await().untilAsserted(() ->
                     assertThat(summary(agent)).contains("no traffic reaches at least 2 instances (n1/web"));
+            assertThat(site.report()).contains("a reload of the running configuration is blocked", "blocked.acl");
 
             configure(site, "");
             site.reloadRegistryHaproxy();

@@ -57,12 +57,12 @@ final class CachedService {
      */
     final String query;
 
-    /**
-     * The service configuration that {@code DesiredState} most recently used to look up this entry, or null before the
-     * first lookup.
-     */
+    /** The service for which this entry was created, or null if it was restored and has not been looked up yet. */
     @Nullable
     ServiceConfig service;
+
+    /** Whether HAProxy runs the service, as opposed to an edit that is not accepted yet. */
+    boolean isRunning;
 
     /**
      * The last resolved addresses of each host name. After a restart, these addresses are used until a DNS lookup
@@ -111,6 +111,15 @@ final class CachedService {
         KnownInstance(DesiredServer server, Instant knownSince) {
             this.server = server;
             this.knownSince = knownSince;
+        }
+
+        KnownInstance copy() {
+            var copy = new KnownInstance(server, knownSince);
+            copy.drainingSince = drainingSince;
+            copy.leftAt = leftAt;
+            copy.missingSince = missingSince;
+            copy.hasFailed = hasFailed;
+            return copy;
         }
 
         void onListed(DesiredServer listed, Instant now) {
@@ -172,6 +181,21 @@ final class CachedService {
     CachedService(String query, boolean restored) {
         this.query = query;
         this.restored = restored;
+    }
+
+    /** Returns an entry that has this one's history, but is not known until it gets its own response. */
+    CachedService copy() {
+        var copy = new CachedService(query, false);
+        known.forEach((endpoint, instance) -> copy.known.put(endpoint, instance.copy()));
+        copy.emptySince = emptySince;
+        copy.isRegistered = isRegistered;
+        copy.index = index;
+        return copy;
+    }
+
+    /** Returns a value that changes whenever a response can have changed what HAProxy should serve. */
+    List<Object> summary(Instant now) {
+        return List.of(lastKnown(now), critical, emptySince == null);
     }
 
     /**
@@ -349,11 +373,11 @@ final class CachedService {
                 stale);
     }
 
-    Saved save(Instant now) {
+    Saved save(ServiceConfig config, Instant now) {
         Map<String, List<String>> addresses = new HashMap<>();
         resolved.forEach((host, known) -> addresses.put(
                 host, known.current().stream().map(InetAddress::getHostAddress).toList()));
-        List<SavedInstance> instances = (service == null ? candidates(now) : allowed(service, now))
+        List<SavedInstance> instances = allowed(config, now)
                 .filter(instance -> !isMissingWithoutDataLoss(instance))
                 .filter(instance -> instance.leftAt == null || !instance.server.draining())
                 .map(CachedService::save)

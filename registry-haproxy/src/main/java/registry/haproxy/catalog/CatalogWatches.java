@@ -27,7 +27,7 @@ public final class CatalogWatches implements AutoCloseable {
     private final Consumer<String> onChange;
 
     @GuardedBy("this")
-    private final Map<ServiceConfig, RunningWatch> watches = new HashMap<>();
+    private final Map<Selection, RunningWatch> watches = new HashMap<>();
 
     @GuardedBy("this")
     private @Nullable Agents agentSettings;
@@ -60,9 +60,9 @@ public final class CatalogWatches implements AutoCloseable {
     }
 
     /**
-     * Starts and stops watches so that they match the services in {@code config}. The watch of an unchanged service
-     * keeps running, because a new watch might have to read thousands of instances again, which would delay updates. If
-     * the settings for connecting to the agents have changed, all watches are restarted.
+     * Starts and stops watches so that they match the services in {@code config}. The watch of an unchanged
+     * {@link Selection} keeps running, because a new watch might have to read thousands of instances again, which would
+     * delay updates. If the settings for connecting to the agents have changed, all watches are restarted.
      */
     public synchronized void watch(ControllerConfig config) {
         if (!config.agents().equals(agentSettings)) {
@@ -70,17 +70,18 @@ public final class CatalogWatches implements AutoCloseable {
             agentSettings = config.agents();
             clients = clients(config);
         }
-        Set<ServiceConfig> obsolete = new HashSet<>(watches.keySet());
-        config.services().forEach(obsolete::remove);
+        Set<Selection> obsolete = new HashSet<>(watches.keySet());
+        config.services().stream().map(Selection::of).forEach(obsolete::remove);
         obsolete.forEach(
-                service -> Objects.requireNonNull(watches.remove(service)).stop());
+                selection -> Objects.requireNonNull(watches.remove(selection)).stop());
         desired.retainServices(config.services());
         for (ServiceConfig service : config.services()) {
-            if (!watches.containsKey(service)) {
+            var selection = Selection.of(service);
+            if (!watches.containsKey(selection)) {
                 var watch = new ServiceWatch(clients, service, config.agents().waitTime(), desired, onChange, clock);
                 Thread thread =
                         Thread.ofVirtual().name("watch-" + service.key()).start(watch);
-                watches.put(service, new RunningWatch(watch, thread));
+                watches.put(selection, new RunningWatch(watch, thread));
             }
         }
     }

@@ -9,7 +9,6 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -19,6 +18,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -40,9 +41,17 @@ public final class DesiredState {
     private final Clock clock;
 
     @GuardedBy("this")
-    private final Map<String, CachedService> services = new LinkedHashMap<>();
+    private final Map<Selection, CachedService> services = new LinkedHashMap<>();
 
-    /** The contents of the file. The order of the services shows which were published first. */
+    /** The entries of the file that no service has looked up yet, by key. */
+    @GuardedBy("this")
+    private final Map<String, CachedService> restored = new HashMap<>();
+
+    /** The services that HAProxy runs, or null if all count as running. */
+    @GuardedBy("this")
+    private @Nullable Map<Selection, ServiceConfig> running;
+
+    /** The contents of the file. */
     private record Saved(List<SavedService> services) {
         Saved {
             services = List.copyOf(services);
@@ -83,16 +92,8 @@ public final class DesiredState {
             @Nullable Instant queryFailingSince,
             boolean stale) {
         public View withInstances(List<DesiredServer> served) {
-            return with(service, served);
-        }
-
-        public View withKey(String key) {
-            return with(service.withKey(key), instances);
-        }
-
-        private View with(ServiceConfig config, List<DesiredServer> served) {
             return new View(
-                    config,
+                    service,
                     isKnown,
                     served,
                     expired,
@@ -136,7 +137,7 @@ public final class DesiredState {
         try {
             for (SavedService saved :
                     Json.read(Files.readAllBytes(file), Saved.class).services()) {
-                services.put(saved.key(), CachedService.restore(saved.state()));
+                restored.put(saved.key(), CachedService.restore(saved.state()));
             }
         } catch (IOException | UncheckedIOException e) {
             log.warn(
@@ -156,16 +157,19 @@ public final class DesiredState {
         if (Thread.currentThread().isInterrupted()) {
             return changed;
         }
-        Optional<List<DesiredServer>> before = instances(service);
-        CachedService updated = entryForUpdate(service);
-        boolean isFirst = updated.applyResponse(response, index, clock.now());
-        services.forEach((key, other) -> {
-            updated.dropAddressesTakenBy(other);
-            if (other.dropAddressesTakenBy(updated)) {
-                changed.add(key);
+        Instant now = clock.now();
+        CachedService updated = entryFor(service);
+        List<Object> before = updated.summary(now);
+        boolean isFirst = updated.applyResponse(response, index, now);
+        for (var entry : services.entrySet()) {
+            if (updated.isRunning && entry.getValue().dropAddressesTakenBy(updated)) {
+                changed.add(entry.getKey().key());
             }
-        });
-        if (isFirst || !instances(service).equals(before)) {
+            if (entry.getValue().isRunning) {
+                updated.dropAddressesTakenBy(entry.getValue());
+            }
+        }
+        if (isFirst || !updated.summary(now).equals(before)) {
             changed.add(service.key());
         }
         return changed;
@@ -179,17 +183,35 @@ public final class DesiredState {
      * @return whether the instance was forgotten
      */
     public synchronized boolean recordDown(ServiceConfig service, Endpoint endpoint) {
-        return service.retention().dropsCritical() && entryFor(service).forgetIfKept(endpoint);
+        if (!service.retention().dropsCritical() || !entryFor(service).forgetIfKept(endpoint)) {
+            return false;
+        }
+        // An edit must not bring the instance back.
+        entriesOf(service.key()).forEach(entry -> entry.forgetIfKept(endpoint));
+        return true;
+    }
+
+    /** Sets the services that HAProxy runs. Only they are saved, and only they can take another service's address. */
+    public synchronized void setRunning(List<ServiceConfig> configs) {
+        Map<Selection, ServiceConfig> next = new LinkedHashMap<>();
+        for (ServiceConfig service : configs) {
+            next.put(Selection.of(service), service);
+            entryFor(service);
+        }
+        running = next;
+        services.forEach((selection, cached) -> cached.isRunning = next.containsKey(selection));
     }
 
     /** Removes all services other than the given ones. */
     public synchronized void retainServices(List<ServiceConfig> retained) {
-        services.keySet().retainAll(retained.stream().map(ServiceConfig::key).toList());
+        retained.forEach(this::entryFor);
+        restored.clear();
+        services.keySet().retainAll(retained.stream().map(Selection::of).collect(Collectors.toSet()));
     }
 
     synchronized void recordFailure(ServiceConfig service, URI agent, String reason) {
         if (!Thread.currentThread().isInterrupted()) {
-            entryForUpdate(service).recordFailure(agent + ": " + reason, clock.now());
+            entryFor(service).recordFailure(agent + ": " + reason, clock.now());
         }
     }
 
@@ -206,13 +228,9 @@ public final class DesiredState {
         return Optional.of(view(service)).filter(View::isKnown).map(View::instances);
     }
 
-    /**
-     * Returns the last resolved addresses of each of the service's host names. The addresses are returned even if the
-     * service's selectors have changed since they were stored.
-     */
-    synchronized Map<String, HostAddresses> resolved(String serviceKey) {
-        CachedService cached = services.get(serviceKey);
-        return cached == null ? Map.of() : cached.resolved;
+    /** Returns the last resolved addresses of each of the service's host names. */
+    synchronized Map<String, HostAddresses> resolved(ServiceConfig service) {
+        return entryFor(service).resolved;
     }
 
     /**
@@ -221,7 +239,7 @@ public final class DesiredState {
      */
     synchronized void setResolved(ServiceConfig service, Map<String, HostAddresses> addresses) {
         if (!Thread.currentThread().isInterrupted()) {
-            entryForUpdate(service).resolved = addresses;
+            entryFor(service).resolved = addresses;
         }
     }
 
@@ -229,18 +247,12 @@ public final class DesiredState {
      * Returns the last known instances of the service, including those that have finished draining. Returns an empty
      * list for an unknown service.
      */
-    synchronized List<DesiredServer> lastKnownInstances(String serviceKey) {
-        CachedService cached = services.get(serviceKey);
-        return cached == null ? List.of() : cached.lastKnown(clock.now());
+    synchronized List<DesiredServer> lastKnownInstances(ServiceConfig service) {
+        return entryFor(service).lastKnown(clock.now());
     }
 
     synchronized boolean isLocalWithFailover(ServiceConfig service) {
         return entryFor(service).isLocalWithFailover();
-    }
-
-    /** Returns the keys of the cached services, in the order in which they were added. */
-    public synchronized List<String> keys() {
-        return List.copyOf(services.keySet());
     }
 
     /** Returns a snapshot of a service, as if it had no backup. */
@@ -271,10 +283,8 @@ public final class DesiredState {
     private boolean reachesHealthyBackup(
             ServiceConfig service, Map<String, ServiceConfig> byKey, Availability haproxy) {
         boolean isOpen = haproxy.hasOpenLink().test(service);
-        Set<String> visited = new HashSet<>();
         ServiceConfig backup = byKey.get(service.failover().standby());
-        // During an edit, entries of the old and the new configuration can form a cycle.
-        while (backup != null && visited.add(backup.key())) {
+        while (backup != null) {
             CachedService cached = entryFor(backup);
             Set<Endpoint> up = haproxy.usable().apply(backup.key());
             if (!up.isEmpty() && !cached.yieldsToBackup(backup)) {
@@ -297,37 +307,59 @@ public final class DesiredState {
         List<SavedService> saved = new ArrayList<>();
         for (var entry : services.entrySet()) {
             CachedService cached = entry.getValue();
-            if (cached.isKnown()) {
-                CachedService.Saved state = cached.save(clock.now());
-                saved.add(new SavedService(entry.getKey(), state));
+            ServiceConfig service = running == null ? cached.service : running.get(entry.getKey());
+            if (service != null && cached.isKnown()) {
+                saved.add(new SavedService(service.key(), cached.save(service, clock.now())));
             }
         }
         return new Saved(saved);
     }
 
-    /**
-     * Returns the cache entry for the service, creating and storing one if there is none. If the stored entry was
-     * created for a different query, it is replaced with an empty entry.
-     */
     @GuardedBy("this")
-    private CachedService entryForUpdate(ServiceConfig service) {
-        CachedService cached = entryFor(service);
-        services.put(service.key(), cached);
+    private List<CachedService> entriesOf(String key) {
+        return services.entrySet().stream()
+                .filter(entry -> entry.getKey().key().equals(key))
+                .map(Map.Entry::getValue)
+                .toList();
+    }
+
+    @GuardedBy("this")
+    private CachedService entryFor(ServiceConfig service) {
+        var selection = Selection.of(service);
+        CachedService cached = services.get(selection);
+        if (cached == null) {
+            cached = newEntry(service.key(), query(service));
+            cached.service = service;
+            cached.isRunning = running == null || running.containsKey(selection);
+            services.put(selection, cached);
+        }
         return cached;
     }
 
-    /**
-     * Returns the cache entry for the service. If there is no entry, or the entry was created for a different query,
-     * this method returns a new, empty entry. The new entry does not replace the stored one, because the caller may be
-     * using an outdated configuration. In either case, {@code service} becomes the configuration of the returned entry.
-     */
+    /** Returns an entry that continues the history of one with the same key and query, and any resolved addresses. */
     @GuardedBy("this")
-    @SuppressWarnings("ReferenceEquality")
-    private CachedService entryFor(ServiceConfig service) {
-        CachedService cached = services.get(service.key());
-        if (cached != null && cached.service == service) {
-            return cached;
+    private CachedService newEntry(String key, String query) {
+        CachedService saved = restored.get(key);
+        if (saved != null && saved.query.equals(query)) {
+            restored.remove(key);
+            return saved;
         }
+        List<CachedService> others = entriesOf(key);
+        CachedService entry = others.stream()
+                .filter(other -> other.query.equals(query))
+                .findFirst()
+                .map(CachedService::copy)
+                .orElseGet(() -> new CachedService(query, false));
+        Stream.concat(others.stream(), Stream.ofNullable(saved))
+                .map(other -> other.resolved)
+                .filter(resolved -> !resolved.isEmpty())
+                .findFirst()
+                .ifPresent(resolved -> entry.resolved = resolved);
+        return entry;
+    }
+
+    /** Returns {@link CachedService#query}. */
+    private static String query(ServiceConfig service) {
         String query = CatalogWatches.path(service);
         if (!service.selector().meta().isEmpty()) {
             query += " " + service.selector().meta();
@@ -347,10 +379,6 @@ public final class DesiredState {
                             .map(Subset::selectors)
                             .toList();
         }
-        if (cached == null || !cached.query.equals(query)) {
-            cached = new CachedService(query, false);
-        }
-        cached.service = service;
-        return cached;
+        return query;
     }
 }

@@ -111,7 +111,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         this.wait = wait;
         this.desired = desired;
         this.onChange = onChange;
-        this.resolver = new HostResolver(service, desired.resolved(service.key()), this::republish, clock);
+        this.resolver = new HostResolver(service, desired.resolved(service), this::republish, clock);
     }
 
     /** Stops resolving host names. */
@@ -246,8 +246,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         if (isEmpty
                 && (isDenied
                         || wasDenied
-                        || (isFiltered
-                                && desired.lastKnownInstances(service.key()).isEmpty()))) {
+                        || (isFiltered && desired.lastKnownInstances(service).isEmpty()))) {
             throw new IOException(READ_DENIED);
         }
         if (service.addressing().hostnames()) {
@@ -275,7 +274,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         Set<Endpoint> listed = new HashSet<>(health.failing());
         health.instances().forEach(instance -> listed.add(instance.endpoint()));
         List<Permission> permissions = new ArrayList<>();
-        for (DesiredServer known : desired.lastKnownInstances(service.key())) {
+        for (DesiredServer known : desired.lastKnownInstances(service)) {
             if (!listed.contains(known.endpoint())) {
                 permissions.add(new Permission("node", known.node(), "read"));
             }

@@ -26,8 +26,6 @@ import registry.common.tls.TlsFiles;
  * @param file the name of the configuration file, without its directory
  * @param unpublishedServices the services that match a publish rule but cannot be published, each as {@code name:
  *     reason}
- * @param awaitsServiceList whether published services may be missing, because no agent has listed the services since a
- *     rule was added or the process started
  */
 public record ControllerConfig(
         String file,
@@ -39,8 +37,7 @@ public record ControllerConfig(
         List<FrontendConfig> frontends,
         List<PublishRule> publish,
         List<ServiceConfig> services,
-        List<String> unpublishedServices,
-        boolean awaitsServiceList) {
+        List<String> unpublishedServices) {
 
     /** Returns a copy with the given services and unpublished services. */
     public ControllerConfig with(List<ServiceConfig> newServices, List<String> newUnpublished) {
@@ -53,13 +50,7 @@ public record ControllerConfig(
                 frontends,
                 publish,
                 List.copyOf(newServices),
-                List.copyOf(newUnpublished),
-                awaitsServiceList);
-    }
-
-    public ControllerConfig withAwaitsServiceList(boolean awaits) {
-        return new ControllerConfig(
-                file, agents, dataDir, listen, haproxy, frontends, publish, services, unpublishedServices, awaits);
+                List.copyOf(newUnpublished));
     }
 
     /** Returns whether a backend was generated for the backup datacenter of another service. */
@@ -103,8 +94,7 @@ public record ControllerConfig(
                 frontends,
                 publish,
                 services,
-                unpublishedServices,
-                awaitsServiceList);
+                unpublishedServices);
     }
 
     /** Returns the path of the map file from which HAProxy loads the routes of a frontend. */
@@ -246,23 +236,6 @@ public record ControllerConfig(
         /** Returns the name of the frontend that is generated for the service's own {@code bind}. */
         public String frontendName() {
             return key + ":in";
-        }
-
-        /** Returns a copy with another key. */
-        public ServiceConfig withKey(String newKey) {
-            return new ServiceConfig(
-                    newKey,
-                    mode,
-                    selector,
-                    addressing,
-                    retention,
-                    balancing,
-                    failover,
-                    listener,
-                    routes,
-                    servers,
-                    check,
-                    backend);
         }
 
         /** Returns the service's own listening addresses, and each route key with its frontend. */

@@ -6,7 +6,6 @@ import com.fasterxml.jackson.databind.node.TextNode;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
-import java.util.Optional;
 import java.util.Set;
 import registry.common.util.Sha256;
 import registry.haproxy.config.ControllerConfig.Route;
@@ -49,12 +48,6 @@ public record PublishRule(String name, String tag, String frontend, String host,
 
     public static String backend(String ruleName, String service) {
         return ruleName + ":" + service;
-    }
-
-    /** Returns the service for which {@link #backend(String)} returns the given name, if there is one. */
-    public Optional<String> serviceOf(String backend) {
-        String service = backend.substring(backend.lastIndexOf(':') + 1);
-        return backend(service).equals(backend) ? Optional.of(service) : Optional.empty();
     }
 
     /** Returns whether a rule has created a backend. The key of a configured service cannot contain a colon. */

@@ -1,6 +1,8 @@
 package registry.haproxy.config;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +27,23 @@ public final class StoredJson {
     }
 
     public static void write(Path file, Object value) throws IOException {
-        AtomicFile.write(file, ConfigReader.MAPPER.writeValueAsBytes(value));
+        AtomicFile.write(file, bytes(value));
+    }
+
+    /** Writes a value that can contain secrets to a file that only its owner can read. */
+    public static void writePrivate(Path file, Object value) throws IOException {
+        try {
+            DurableFiles.replace(file, bytes(value));
+        } catch (IOException e) {
+            throw new IOException("failed to write %s: %s".formatted(file, DurableFiles.reason(e)), e);
+        }
+    }
+
+    static byte[] bytes(Object value) {
+        try {
+            return ConfigReader.MAPPER.writeValueAsBytes(value);
+        } catch (JsonProcessingException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 }

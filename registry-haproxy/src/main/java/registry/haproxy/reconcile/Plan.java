@@ -30,14 +30,16 @@ import registry.haproxy.runtime.Worker;
  * The decisions of one pass, which {@link Planner} has made.
  *
  * @param seen the state of HAProxy on which the decisions are based
- * @param services the configured services, each with the instances that HAProxy should have
+ * @param services the services of the {@linkplain Renderers.Choice#current current} configuration, each with the
+ *     instances that HAProxy should have
  * @param slotPlans the changes to the servers of each backend that HAProxy has
  * @param reservePlans the changes to the reserve slots of those backends
  * @param layout the servers to list in {@code haproxy.cfg}
  * @param target the structure that HAProxy should run
  * @param reload the state of the reload after this pass
  * @param reloadReason why HAProxy must reload although its structure is unchanged, or null
- * @param isReloadPostponed whether a response is missing, in which case {@code target} may predate the configuration
+ * @param hasCandidate whether the configuration file had not been accepted when the pass started
+ * @param obstacle why the {@link Candidate} cannot be tried, or null
  */
 public record Plan(
         Observation seen,
@@ -48,14 +50,16 @@ public record Plan(
         Structure target,
         ReloadState reload,
         @Nullable String reloadReason,
-        boolean isReloadPostponed,
+        boolean hasCandidate,
+        @Nullable String obstacle,
         List<String> problems) {
     /** Returns the plan that a controller would make if it started now. */
     public static Plan dryRun(ControllerConfig config, DesiredState desired, @Nullable Worker worker) {
         var seen = new Observation(worker, null, false, false, null, new ConfigWriter.Written(0, null, null), null);
         var state = new ReloadState(config.haproxy().installation().config(), null, 0);
-        return new Planner(new ConfigRenderer(config), seen, state, new SlotHistory())
-                .plan(desired.views(config.services(), usable(worker)), true, 0);
+        var configs = new Renderers.Choice(new ConfigRenderer(config), null);
+        return new Planner(configs, services -> desired.views(services, usable(worker)), seen, state, new SlotHistory())
+                .plan(0);
     }
 
     /** Returns the servers to which a worker can send requests. */
@@ -155,7 +159,8 @@ public record Plan(
                 reload.running(),
                 layout,
                 checkStates(onDisk),
-                seen.worker() == null ? seen.written().version() : seen.loadedVersion());
+                seen.worker() == null ? seen.written().version() : seen.loadedVersion(),
+                reload.triedEdit());
     }
 
     /** Returns the last known servers by backend. A renamed service keeps its check results. */
@@ -205,7 +210,7 @@ public record Plan(
     /** Returns whether HAProxy runs the latest configuration with the desired servers. */
     boolean isConverged() {
         return seen.worker() != null
-                && !isReloadPostponed
+                && !hasCandidate
                 && !needsReload()
                 && slotPlans.stream().allMatch(SlotPlan::isEmpty);
     }

@@ -1,7 +1,6 @@
 package registry.haproxy.reconcile;
 
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -9,20 +8,21 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.DesiredState.View;
+import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.catalog.Selection;
 import registry.haproxy.catalog.ServerWeights;
-import registry.haproxy.catalog.ServerWeights.Health;
+import registry.haproxy.config.ConfigSource;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.reload.Observation;
 import registry.haproxy.reload.ReloadState;
 import registry.haproxy.render.CheckPolicy.Admission;
 import registry.haproxy.render.ConfigRenderer;
-import registry.haproxy.render.HeldSelectors;
-import registry.haproxy.render.RouteMaps;
 import registry.haproxy.render.SlotLayout;
 import registry.haproxy.render.Structure;
 import registry.haproxy.render.Structure.Backend;
@@ -33,11 +33,12 @@ import registry.haproxy.runtime.Worker;
  * The computation of one {@link Plan}. It performs no I/O and reads no clock. An instance of this class is used once.
  *
  * <ol>
- *   <li>For each backend, plan the changes to its servers, which HAProxy applies without a reload.
- *   <li>For each configured service, count the slots that its backend needs.
- *   <li>Render the wanted {@link Structure} from the configuration and these counts.
- *   <li>Unless a missing response postpones the reload, pass that structure to {@link ReloadState}, which reloads
- *       HAProxy if it runs a different one.
+ *   <li>For each backend that HAProxy has, plan the changes to its servers, which need no reload. A backend follows
+ *       only the service of the structure that its worker has loaded.
+ *   <li>Render the {@link Structure} of the accepted configuration, with the slots that each backend needs.
+ *   <li>Do the same for the {@link Candidate}, unless it has to wait. If it needs no reload, accept it.
+ *   <li>Pass the structures to {@link ReloadState}, which reloads HAProxy if it runs a different one.
+ *   <li>List the servers of the structure that is on disk.
  * </ol>
  *
  * <p>A new structure becomes the {@linkplain ReloadState#target target}, is then put {@linkplain ReloadState#onDisk on
@@ -48,7 +49,8 @@ final class Planner {
     /** The instances to list in the file: those that have a slot, by number, and the others. */
     private record Listing(Map<Integer, DesiredServer> placed, List<DesiredServer> unplaced) {}
 
-    private final ConfigRenderer renderer;
+    private final Renderers.Choice configs;
+    private final Function<List<ServiceConfig>, List<View>> lookup;
     private final Observation seen;
     private final ReloadState state;
     private final SlotHistory history;
@@ -59,11 +61,14 @@ final class Planner {
      */
     private final @Nullable Structure loaded;
 
-    private final Map<String, View> views = new HashMap<>();
-    private final List<View> services = new ArrayList<>();
+    /** The results of {@link #lookup}. Between edits, all configurations and structures have the same services. */
+    private final List<Map.Entry<List<ServiceConfig>, List<View>>> lookups = new ArrayList<>();
+
+    /** The services that HAProxy's backends follow, by key, each with the instances that it should have. */
+    private final Map<String, View> followed = new HashMap<>();
+
     private final List<SlotPlan> slotPlans = new ArrayList<>();
     private final List<SlotPlan> reservePlans = new ArrayList<>();
-    private final Map<String, Integer> slotCounts = new HashMap<>();
     private final Map<String, Listing> listings = new HashMap<>();
     private final List<String> problems = new ArrayList<>();
 
@@ -71,87 +76,113 @@ final class Planner {
     private final Set<String> full = new HashSet<>();
 
     private @Nullable String reloadReason;
-    private boolean isReloadPostponed;
 
     /**
      * Creates a planner.
      *
+     * @param lookup returns the views of the services of one configuration
      * @param state the state of the reload after the previous pass
      */
-    Planner(ConfigRenderer renderer, Observation seen, ReloadState state, SlotHistory history) {
+    Planner(
+            Renderers.Choice configs,
+            Function<List<ServiceConfig>, List<View>> lookup,
+            Observation seen,
+            ReloadState state,
+            SlotHistory history) {
         this.history = history;
-        this.renderer = renderer;
+        this.configs = configs;
+        this.lookup = lookup;
         this.seen = seen;
         this.state = state;
-        this.loaded = structureOf(seen.lastKnown(), state);
+        this.loaded = state.structureOf(seen.lastKnown());
     }
 
-    private static @Nullable Structure structureOf(@Nullable Worker worker, ReloadState state) {
-        return state.known()
-                .filter(each -> worker != null && each.version() == worker.version())
-                .findFirst()
-                .orElse(null);
-    }
-
-    /**
-     * Computes the plan.
-     *
-     * @param desired the configured services, the removed ones that HAProxy still has, and the {@link HeldSelectors}
-     * @param hasWaited whether the wait for the registry's first responses has timed out. Until then, an unknown
-     *     service postpones a reload, because its instances determine its slots.
-     */
-    Plan plan(List<View> desired, boolean hasWaited, long now) {
-        Set<String> configured = new HashSet<>();
-        renderer.config().services().forEach(service -> configured.add(service.key()));
-        desired.forEach(view -> views.put(view.service().key(), view));
-        for (View view : desired) {
-            if (configured.contains(view.service().key())) {
-                postponeReloadIfUnknown(view, hasWaited);
-                planConfigured(view);
-            } else {
-                planServers(viewIn(loaded, view), backend(state.running(), view));
-            }
+    Plan plan(long now) {
+        ConfigRenderer current = configs.current();
+        for (View view : views(loaded == null ? current.config().services() : loaded.services())) {
+            String key = view.service().key();
+            Backend backend = loaded == null
+                    ? current.backend(view.service(), slots(key).size())
+                    : Objects.requireNonNull(loaded.backends().get(key));
+            followed.put(key, view.withInstances(planServers(view, backend)));
         }
 
-        Structure wanted = renderer.structure(slotCounts);
-        postponeReloadUntilListed(wanted);
-        ReloadState reload = state.next(isReloadPostponed ? null : wanted, seen, now);
-        desired.forEach(view -> placeForNextLoad(view, reload.onDisk()));
+        Structure accepted = configs.accepted() == null ? null : structure(configs.accepted());
+        Candidate candidate = configs.candidate();
+        Candidate.Obstacle obstacle = candidate == null
+                ? null
+                : candidate.obstacle(views(candidate.renderer().config().services()), seen, state);
+        Structure edit = candidate == null || obstacle != null ? null : structure(candidate.renderer());
+        Structure edited = edit == null ? null : withoutReload(accepted, edit);
+        ReloadState reload = edited == null
+                ? state.next(accepted, edit, seen, now)
+                : state.adopting(edited).next(edit, null, seen, now);
+
+        List<View> services = views(current.config().services()).stream()
+                .map(view -> followed.getOrDefault(view.service().key(), view))
+                .toList();
+        Structure target = reload.target();
         return new Plan(
                 seen,
                 services,
                 slotPlans,
                 reservePlans,
                 layout(reload.onDisk()),
-                Objects.requireNonNullElse(reload.target(), wanted),
+                target == null ? structure(current) : target,
                 reload,
                 reloadReason,
-                isReloadPostponed,
+                candidate != null,
+                obstacle == null ? null : obstacle.reason(),
                 problems);
     }
 
-    private void planConfigured(View view) {
-        ServiceConfig service = view.service();
-        String key = service.key();
-        View followed = viewIn(loaded, view);
-        int slots = slots(key).size();
-        Backend backend = backend(state.running(), view);
-        if (backend == null) {
-            backend = renderer.backend(followed.service(), slots);
+    private List<View> views(List<ServiceConfig> services) {
+        for (var earlier : lookups) {
+            if (earlier.getKey().equals(services)) {
+                return earlier.getValue();
+            }
         }
-        services.add(followed.withInstances(planServers(followed, backend)));
+        lookups.add(Map.entry(services, lookup.apply(services)));
+        return lookups.getLast().getValue();
+    }
 
-        Backend planned = backend(state.target(), view);
-        int plannedSlots = planned == null ? 0 : planned.slots();
-        int instances = view.instances().size();
-        slotCounts.put(key, SlotLayout.count(service, instances, plannedSlots, slots, full.contains(key)));
+    /** Renders a configuration with the slots that each backend needs. */
+    private Structure structure(ConfigRenderer renderer) {
+        var source = ConfigSource.of(renderer.config());
+        // The slots of a refused edit must not pass to another configuration.
+        Structure target = state.target();
+        Map<String, Backend> planned = target != null && source.equals(target.source()) ? target.backends() : Map.of();
+        Map<String, Integer> counts = new HashMap<>();
+        for (View view : views(renderer.config().services())) {
+            ServiceConfig service = view.service();
+            String key = service.key();
+            Backend backend = planned.get(key);
+            View old = followed.get(key);
+            int slots = slots(key).size();
+            int instances = view.instances().size();
+            boolean isFollowed = old != null && Selection.isSame(old.service(), service);
+            boolean isFull = isFollowed ? full.contains(key) : instances > slots;
+            counts.put(
+                    key,
+                    SlotLayout.count(
+                            service, instances, backend == null ? 0 : backend.slots(), slots, isFull && slots > 0));
+        }
+        return renderer.structure(counts).withSource(source);
+    }
+
+    private @Nullable Structure withoutReload(@Nullable Structure accepted, Structure edit) {
+        Structure running = state.running();
+        Worker worker = seen.worker();
+        return running == null || state.isLoading() || (worker != null && worker.version() != running.version())
+                ? null
+                : Candidate.withoutReload(running, accepted, edit, views(edit.services()));
     }
 
     /**
      * Plans the servers of a backend, both in HAProxy and in the file. Returns the instances that the backend should
      * have, with their weights.
      */
-    private List<DesiredServer> planServers(View view, @Nullable Backend backend) {
+    private List<DesiredServer> planServers(View view, Backend backend) {
         ServiceConfig service = view.service();
         String key = service.key();
         List<Slot> slots = slots(key);
@@ -159,7 +190,7 @@ final class Planner {
         Worker worker = seen.lastKnown();
         if (!view.isKnown()) {
             list(key, inService(slots), List.of());
-        } else if (worker == null || backend == null || slots.isEmpty()) {
+        } else if (worker == null || slots.isEmpty()) {
             // HAProxy does not have the backend yet, so only the file lists its servers.
             list(key, Map.of(), weights.served());
         } else {
@@ -223,7 +254,9 @@ final class Planner {
     /** Returns the servers of the file, in which the unplaced instances have slots too. */
     private SlotLayout layout(@Nullable Structure onDisk) {
         Map<String, Map<Integer, DesiredServer>> backends = new HashMap<>();
-        listings.forEach((key, listing) -> {
+        for (View view : views(onDisk == null ? configs.current().config().services() : onDisk.services())) {
+            String key = view.service().key();
+            Listing listing = listing(view);
             Map<Integer, DesiredServer> servers = new TreeMap<>(listing.placed());
             Backend backend = onDisk == null ? null : onDisk.backends().get(key);
             int slots = Math.max(
@@ -235,8 +268,35 @@ final class Planner {
                     .toList();
             servers.putAll(history.assign(key, listing.unplaced(), vacant));
             backends.put(key, servers);
-        });
+        }
         return new SlotLayout(backends);
+    }
+
+    /** Returns the instances to list for a service of the file, whose settings HAProxy may not have loaded yet. */
+    private Listing listing(View view) {
+        ServiceConfig service = view.service();
+        View old = followed.get(service.key());
+        Listing current = listings.get(service.key());
+        if (old != null && current != null && Selection.isSame(old.service(), service)) {
+            boolean hasSameWeights =
+                    old.service().balancing().split().equals(service.balancing().split());
+            if (!view.isKnown() || (hasSameWeights && old.service().retention().equals(service.retention()))) {
+                return current;
+            }
+        }
+        List<Slot> slots = slots(service.key());
+        List<DesiredServer> instances = view.isKnown() ? view.instances() : List.of();
+        if (service.balancing().singleWriter() && current != null && seen.worker() != null && !slots.isEmpty()) {
+            // A new writer enters service through WriterHandover, after the reload.
+            List<Endpoint> serving = current.placed().values().stream()
+                    .map(DesiredServer::endpoint)
+                    .toList();
+            instances = instances.stream()
+                    .filter(instance -> serving.equals(List.of(instance.endpoint())))
+                    .toList();
+        }
+        var weights = ServerWeights.assign(instances, service.balancing().split(), Plan.health(slots));
+        return new Listing(Map.of(), weights.served());
     }
 
     /** Requests a reload or more slots if that is the only way to place all instances. */
@@ -260,88 +320,6 @@ final class Planner {
         full.add(key);
     }
 
-    private void postponeReloadIfUnknown(View view, boolean hasWaited) {
-        // Instances that were saved before the user's configuration was loaded may be old.
-        boolean isKnown = seen.isTakeover() ? view.lastResponseAt() != null : view.isKnown();
-        if (isKnown) {
-            return;
-        }
-        if (!hasWaited) {
-            isReloadPostponed = true;
-        } else if (!isUnusableBackupDatacenter(view) && (seen.isTakeover() || takesOverRequests(view))) {
-            postponeReload(
-                    view.service().key() + ": the reload is postponed until the query for this backend succeeds");
-        }
-    }
-
-    /** Returns whether a backup datacenter has no server up, in which case a reload loses nothing by emptying it. */
-    private boolean isUnusableBackupDatacenter(View view) {
-        String key = view.service().key();
-        Worker worker = seen.lastKnown();
-        return renderer.config().isBackupDatacenter(key)
-                && (seen.isTakeover()
-                        || worker == null
-                        || worker.allServers().getOrDefault(key, List.of()).stream()
-                                .noneMatch(slot -> slot.isInService() && slot.isUp()));
-    }
-
-    /** Returns whether an edit may give a backend requests for which the last known worker has other servers. */
-    private boolean takesOverRequests(View view) {
-        Worker worker = seen.lastKnown();
-        if (loaded == null || worker == null) {
-            return false;
-        }
-        ServiceConfig service = view.service();
-        Backend backend = loaded.backends().get(service.key());
-        if (backend != null) {
-            // The backend still has the servers of its old selector.
-            return views.containsKey(HeldSelectors.watchKey(loaded, service.key()))
-                    || (!backend.service().selector().equals(service.selector())
-                            && !loaded.routes().equals(RouteMaps.of(renderer.config())));
-        }
-        List<String> entryPoints = service.entryPoints();
-        // HAProxy may have the backend as a section with the user's own servers.
-        return worker.allServers().containsKey(service.key())
-                || renderer.config().frontends().stream()
-                        .anyMatch(frontend -> service.key().equals(frontend.defaultService()))
-                || loaded.services().stream().anyMatch(old -> !Collections.disjoint(old.entryPoints(), entryPoints));
-    }
-
-    /** Protects the routes of published services that the controller does not know yet. */
-    private void postponeReloadUntilListed(Structure wanted) {
-        if (!renderer.config().awaitsServiceList()) {
-            return;
-        }
-        if (seen.isTakeover() || !state.known().map(Structure::routes).allMatch(wanted.routes()::containsAll)) {
-            postponeReload("the reload is postponed until an agent has listed the services");
-        }
-    }
-
-    private void postponeReload(String problem) {
-        isReloadPostponed = true;
-        problems.add(problem);
-    }
-
-    /** Lists other instances in the file if a reload will change the selector of a backend. */
-    private void placeForNextLoad(View view, @Nullable Structure onDisk) {
-        View next = viewIn(onDisk, view);
-        ServiceConfig service = next.service();
-        if (service.equals(viewIn(loaded, view).service())) {
-            return;
-        }
-        // A new writer enters service through WriterHandover, after the reload.
-        List<DesiredServer> instances = service.balancing().singleWriter() ? List.of() : next.instances();
-        var weights = ServerWeights.assign(instances, service.balancing().split(), _ -> Health.ABSENT);
-        list(service.key(), Map.of(), weights.served());
-    }
-
-    /** Returns the view that the backend of a service follows in a structure. */
-    private View viewIn(@Nullable Structure in, View view) {
-        String key = view.service().key();
-        View held = in == null ? null : views.get(HeldSelectors.watchKey(in, key));
-        return held == null ? view : held.withKey(key);
-    }
-
     /** Returns a backend's slots. A section that the user wrote has none, even if its servers have such names. */
     private List<Slot> slots(String key) {
         Worker worker = seen.lastKnown();
@@ -357,11 +335,5 @@ final class Planner {
                 .filter(slot -> slot.isInService() && !slot.isUnused())
                 .forEach(slot -> servers.put(slot.id(), slot.toDesiredServer()));
         return servers;
-    }
-
-    private static @Nullable Backend backend(@Nullable Structure structure, View view) {
-        return structure == null
-                ? null
-                : structure.backends().get(view.service().key());
     }
 }

@@ -1,39 +1,22 @@
 package registry.haproxy.reconcile;
 
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.type.TypeReference;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Consumer;
-import java.util.function.LongSupplier;
-import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import registry.api.ApiException;
-import registry.api.CatalogService;
-import registry.api.json.Json;
-import registry.common.client.RegistryClient;
-import registry.common.client.UrlQuery;
-import registry.common.limit.DecodingMemory;
-import registry.common.task.Clock;
-import registry.common.task.QueryCursor;
-import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.catalog.DesiredState;
+import registry.haproxy.config.ConfigSource;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.LogSanitizer;
@@ -42,24 +25,21 @@ import registry.haproxy.reload.ConfigWriter;
 import registry.haproxy.render.ConfigFile;
 
 /**
- * A watch on the catalog that adds a backend and a route for each {@code publish} rule and each service that has the
- * rule's tag. The route is derived only from the service name, because ACLs protect service names but not tags or
- * metadata.
+ * One version of the configuration, extended with a backend and a route for each {@code publish} rule and each service
+ * that has the rule's tag. The route is derived only from the service name, because ACLs protect service names but not
+ * tags or metadata. Thread-safe. Only the methods that change or copy the list wait for a validation.
  */
-public final class PublishedServices implements Runnable {
+public final class PublishedServices {
     private static final Logger log = LoggerFactory.getLogger(PublishedServices.class);
 
     /**
      * The maximum number of services for each publish rule. Each service needs one connection to the agent, and memory
      * in the controller and in HAProxy.
      */
-    private static final int MAX_SERVICES = 1000;
+    static final int MAX_SERVICES = 1000;
 
-    private static final int MAX_REPORTED_ERRORS = 20;
+    static final int MAX_REPORTED_ERRORS = 20;
     private static final Pattern DNS_LABEL = Pattern.compile("[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?");
-    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
-    private static final Duration REFRESH_TIMEOUT = Duration.ofSeconds(2);
-    private static final Duration MIN_POLL_INTERVAL = Duration.ofMillis(500);
 
     /**
      * A service that has the tag of a publish rule.
@@ -72,12 +52,16 @@ public final class PublishedServices implements Runnable {
         }
     }
 
+    /** The work that a list of services has caused, for the {@link PublishLimiter}. */
+    enum Change {
+        NONE,
+        VALIDATION,
+        RELOAD
+    }
+
     private final DesiredState desired;
-    private final Clock clock;
-    private final QueryCursor cursor;
-    private final PublishLimiter limiter;
-    private final Supplier<List<RegistryClient>> agents;
-    private final Consumer<ControllerConfig> onChange;
+    private final ControllerConfig baseConfig;
+    private final ConfigSource source;
 
     /** The matches to publish, oldest first. If a rule gives two services the same route, the older one keeps it. */
     @GuardedBy("this")
@@ -87,63 +71,35 @@ public final class PublishedServices implements Runnable {
     @GuardedBy("this")
     private final Map<Match, String> rejected = new HashMap<>();
 
-    /**
-     * The tags of the services that matched a rule in the last response. With them, a reload that changes a rule's tag
-     * keeps its services even if no agent responds.
-     */
+    /** The services whose routes HAProxy may be serving: the inherited ones, or the last that passed validation. */
     @GuardedBy("this")
-    private final Map<String, List<String>> tags = new LinkedHashMap<>();
+    private List<ServiceConfig> lastValid;
 
-    /** The names of the rules at the time of the last response. */
-    @GuardedBy("this")
-    private Set<String> listedRules = Set.of();
+    private volatile ControllerConfig effectiveConfig;
 
-    private volatile ControllerConfig baseConfig;
+    /** Whether {@link #listed} has all matches of the rules, and not only those that HAProxy runs. */
+    private volatile boolean hasAllMatches;
 
-    @GuardedBy("this")
-    private ControllerConfig effectiveConfig;
-
-    /** The last configuration that passed validation, whose routes HAProxy may be serving. */
-    @GuardedBy("this")
-    private ControllerConfig lastValidConfig;
-
-    private int agentIndex;
+    private volatile boolean isListed;
 
     /**
-     * Creates a watch. It initially publishes the services that the previous run saved, so that they are served even if
-     * the registry is unavailable.
-     *
-     * @param agents the agents to query; the watch switches to the next one after a failure
-     * @param onChange receives the configuration with the published services added
-     * @param reloadRequests supplies the number of HAProxy reloads that have been requested so far
+     * Creates an instance that initially publishes the services that HAProxy runs, so that they are served even if the
+     * registry is unavailable.
      */
-    public PublishedServices(
-            ControllerConfig baseConfig,
-            DesiredState desired,
-            Supplier<List<RegistryClient>> agents,
-            Consumer<ControllerConfig> onChange,
-            LongSupplier reloadRequests,
-            Clock clock) {
-        this.clock = clock;
-        cursor = new QueryCursor(clock, Duration.ZERO, _ -> Duration.ZERO);
-        limiter = new PublishLimiter(reloadRequests, clock);
+    PublishedServices(ControllerConfig baseConfig, List<ServiceConfig> running, DesiredState desired) {
         this.baseConfig = baseConfig;
+        this.source = ConfigSource.of(baseConfig);
         this.desired = desired;
-        this.agents = agents;
-        this.onChange = onChange;
-        for (String key : desired.keys()) {
+        for (ServiceConfig service : running) {
             for (PublishRule rule : baseConfig.publish()) {
-                String name = rule.serviceOf(key).orElse(null);
-                if (name != null
-                        && desired.view(rule.services(name, Set.of()).getFirst())
-                                .isKnown()) {
-                    listed.add(new Match(rule.name(), name));
+                if (rule.backend(service.service()).equals(service.key())) {
+                    listed.add(new Match(rule.name(), service.service()));
                 }
             }
         }
+        lastValid = running;
         effectiveConfig = withPublished(baseConfig, listed, rejected);
-        List<ServiceConfig> written = ConfigWriter.readServices(baseConfig.dataDir());
-        lastValidConfig = written.isEmpty() ? effectiveConfig : baseConfig.with(written, List.of());
+        isListed = baseConfig.publish().isEmpty();
     }
 
     /**
@@ -152,163 +108,100 @@ public final class PublishedServices implements Runnable {
      * @throws IOException if no agent responds
      */
     public static ControllerConfig fetch(ControllerConfig baseConfig) throws IOException, InterruptedException {
-        List<RegistryClient> agents = CatalogWatches.clients(baseConfig);
-        var published = new PublishedServices(
-                baseConfig, DesiredState.of(baseConfig), () -> agents, _ -> {}, () -> 0, Clock.SYSTEM);
-        for (int tries = 0; tries < agents.size(); tries++) {
-            if (published.poll()) {
-                return published.served();
-            }
-        }
-        throw new IOException("failed to list services: the request failed on every configured agent");
-    }
-
-    /**
-     * Applies a reloaded configuration, and retries the services that HAProxy rejected. This first lists the services,
-     * so that a route that moves to a rule is never missing. That blocks for up to two seconds for each agent that does
-     * not respond.
-     */
-    public void updateConfig(ControllerConfig next) {
-        updateConfig(next, listServices(next));
-    }
-
-    /** Returns the tags of all services, or an empty map if there is no rule or no agent responds. */
-    private Map<String, List<String>> listServices(ControllerConfig next) {
-        if (next.publish().isEmpty()) {
-            return Map.of();
-        }
-        for (RegistryClient client : CatalogWatches.clients(next)) {
-            try (client) {
-                Map<String, List<String>> services = decode(client.get("/v1/catalog/services", REFRESH_TIMEOUT));
-                return oldestFirst(next, client, services);
-            } catch (IOException | UncheckedIOException | ApiException e) {
-                log.debug("failed to list services: error=\"{}\"", e.toString());
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-            }
-        }
-        return Map.of();
-    }
-
-    /** Applies a configuration, given the tags of services that the watch may not have listed. */
-    synchronized void updateConfig(ControllerConfig next, Map<String, List<String>> services) {
-        if (!services.isEmpty()) {
-            listedRules = ruleNames(next);
-        }
-        baseConfig = next.withAwaitsServiceList(!listedRules.containsAll(ruleNames(next)));
-        notifyAll();
-        rejected.clear();
-        listed.addAll(matches(next, services.isEmpty() ? tags : services));
-        serve(validatedConfig());
-    }
-
-    private static Set<String> ruleNames(ControllerConfig config) {
-        return config.publish().stream().map(PublishRule::name).collect(Collectors.toSet());
-    }
-
-    /** Watches the catalog until the thread is interrupted. */
-    @Override
-    public void run() {
-        try {
-            while (true) {
-                awaitPublishRules();
-                poll();
-                Duration delay = limiter.delay();
-                if (delay.compareTo(MIN_POLL_INTERVAL) > 0) {
-                    log.warn(
-                            "publishing paused after too many reloads or rejected services: delay={}s",
-                            Math.ceilDiv(delay.toMillis(), 1000));
-                    clock.sleep(delay);
-                } else {
-                    clock.sleep(MIN_POLL_INTERVAL);
-                }
-            }
-        } catch (InterruptedException e) {
-            // The controller is stopping.
-        }
-    }
-
-    /** Blocks while the configuration has no publish rules. */
-    private synchronized void awaitPublishRules() throws InterruptedException {
-        while (baseConfig.publish().isEmpty()) {
-            wait();
-        }
-    }
-
-    /**
-     * Runs one blocking query and returns whether it succeeded. After a failure, the next call uses the next agent. If
-     * there are no publish rules, returns true without sending a query.
-     */
-    private boolean poll() throws InterruptedException {
         if (baseConfig.publish().isEmpty()) {
-            return true;
+            return baseConfig;
         }
-        List<RegistryClient> all = agents.get();
-        RegistryClient agent = all.get(agentIndex % all.size());
-        try {
-            String path = "/v1/catalog/services?wait=5s&index=" + cursor.index();
-            RegistryClient.Response response = agent.get(path, REQUEST_TIMEOUT);
-            applyServiceList(oldestFirst(baseConfig, agent, decode(response)));
-            cursor.onResponse(response.index().orElse(0));
-            return true;
-        } catch (IOException | UncheckedIOException | ApiException e) {
-            if (cursor.failures() == 0) {
-                log.warn(
-                        "failed to list services for the publish rules: agent={} error=\"{}\"",
-                        agent.agent(),
-                        LogSanitizer.of(String.valueOf(e.getMessage())));
-            }
-            cursor.onFailure();
-            agentIndex++;
-            return false;
-        }
-    }
-
-    private static Map<String, List<String>> decode(RegistryClient.Response response) throws IOException {
-        if (!response.isOk()) {
-            throw new IOException("status " + response.status() + ": " + response.text());
-        }
-        try (var memory = new DecodingMemory();
-                JsonParser parser = Json.mapper().createParser(response.body())) {
-            memory.reserveFor(parser);
-            return Json.mapper().readValue(response.body(), new TypeReference<>() {});
-        }
+        var published = new PublishedServices(
+                baseConfig, ConfigWriter.readServices(baseConfig.dataDir()), DesiredState.of(baseConfig));
+        published.applyServiceList(ServiceListWatch.listOnce(published, ServiceListWatch.REQUEST_TIMEOUT));
+        return published.config();
     }
 
     /**
-     * Reorders the services so that every controller publishes the same ones. If there are more than
-     * {@code MAX_SERVICES}, services with a match that is not yet {@code listed} are moved to the end and sorted from
-     * oldest to newest. Otherwise, and for equal ages, lowercase names come first, so that {@code Shop} does not take
-     * the host name of {@code shop}.
+     * Returns the instance for a new reading of the file. It retries the services that HAProxy rejected.
+     *
+     * @param services the tags of all services, or null if no agent has responded
      */
-    private Map<String, List<String>> oldestFirst(
-            ControllerConfig config, RegistryClient client, Map<String, List<String>> services)
-            throws IOException, InterruptedException {
-        Map<String, Long> createIndexes = new HashMap<>();
-        for (Match match : matches(config, services)) {
-            String name = match.service();
-            if (services.size() > MAX_SERVICES && !isListed(match) && !createIndexes.containsKey(name)) {
-                byte[] body = client.get(UrlQuery.path("/v1/catalog/service/", name), REQUEST_TIMEOUT)
-                        .body();
-                for (CatalogService instance : DecodingMemory.read(body, CatalogService[].class)) {
-                    createIndexes.merge(name, instance.createIndex(), Math::min);
-                }
-            }
-        }
-        Map<String, List<String>> sorted = new LinkedHashMap<>();
-        services.keySet().stream()
-                .sorted(Comparator.comparing((String name) -> createIndexes.getOrDefault(name, 0L))
-                        .thenComparing(name -> !name.equals(name.toLowerCase(Locale.ROOT))))
-                .forEach(name -> sorted.put(name, services.getOrDefault(name, List.of())));
-        return sorted;
+    synchronized PublishedServices edited(ControllerConfig next, @Nullable Map<String, List<String>> services) {
+        var edited = new PublishedServices(next, List.of(), desired);
+        List<String> rules = ruleNames(next);
+        boolean isComplete =
+                services != null || (hasAllMatches && ruleNames(baseConfig).containsAll(rules));
+        // The matches that HAProxy runs are enough if no other match can have become visible.
+        boolean isSufficient =
+                rules.equals(ruleNames(baseConfig)) && entryRoutes(next).equals(entryRoutes(baseConfig));
+        Set<Match> matches = new LinkedHashSet<>(listed);
+        matches.removeIf(match -> !rules.contains(match.rule()));
+        matches.addAll(matches(next, services == null ? Map.of() : services));
+        edited.inherit(matches, lastValid, isComplete, isComplete || (isListed && isSufficient));
+        return edited;
     }
 
-    private synchronized ControllerConfig served() {
+    private synchronized void inherit(
+            Set<Match> matches, List<ServiceConfig> inUse, boolean isComplete, boolean isSufficient) {
+        listed.addAll(matches);
+        lastValid = inUse;
+        serve(validatedConfig());
+        hasAllMatches = isComplete;
+        isListed |= isSufficient;
+    }
+
+    /** Records that HAProxy runs this configuration, so that its published services count as known. */
+    PublishedServices asRunning() {
+        isListed = true;
+        return this;
+    }
+
+    private static List<String> ruleNames(ControllerConfig config) {
+        return config.publish().stream().map(PublishRule::name).toList();
+    }
+
+    private static List<List<Object>> entryRoutes(ControllerConfig config) {
+        return config.services().stream()
+                .filter(service -> !service.routes().isEmpty())
+                .map(service -> List.of(service.service(), service.routes()))
+                .toList();
+    }
+
+    /** Returns the configuration with the published services added. */
+    ControllerConfig config() {
         return effectiveConfig;
     }
 
-    private synchronized boolean isListed(Match match) {
-        return listed.contains(match);
+    ConfigSource source() {
+        return source;
+    }
+
+    /** Returns whether {@link #config} has the services that the rules should publish, as far as that is known. */
+    boolean isListed() {
+        return isListed;
+    }
+
+    /** Returns the names of the services that match a rule and are not listed yet. */
+    synchronized Set<String> newServices(Map<String, List<String>> services) {
+        Set<Match> matches = matches(baseConfig, services);
+        matches.removeAll(listed);
+        return matches.stream().map(Match::service).collect(Collectors.toSet());
+    }
+
+    /** Returns why HAProxy rejects the rules themselves, or null if it does not, or also rejects the rest. */
+    @Nullable
+    String ruleError() {
+        try {
+            String error = ConfigFile.validationError(withExamples(baseConfig));
+            return error != null && ConfigFile.validationError(baseConfig) == null ? error : null;
+        } catch (IOException e) {
+            return null; // The reconciler will hit the same error and report it.
+        }
+    }
+
+    /** Adds a service for each rule, so that a validation covers the rule even if no service matches it yet. */
+    public static ControllerConfig withExamples(ControllerConfig baseConfig) {
+        List<Match> examples = new ArrayList<>();
+        for (PublishRule rule : baseConfig.publish()) {
+            examples.add(new Match(rule.name(), "check-" + examples.size()));
+        }
+        return withPublished(baseConfig, examples, Map.of());
     }
 
     /** Returns the matches in the order of {@code services}, which maps each name to its tags. */
@@ -326,16 +219,13 @@ public final class PublishedServices implements Runnable {
 
     /**
      * Updates the set of published services from a {@code /v1/catalog/services} response. If this changes the
-     * configuration, validates the new configuration and passes it to {@code onChange}. To avoid a reload, a response
-     * that only removes services is ignored, unless other services could not be published.
+     * configuration, validates the new configuration. To avoid a reload, a response that only removes services is
+     * ignored, unless other services could not be published.
      */
     @SuppressWarnings("GuardedBy") // The lambdas run before the lock is released.
-    synchronized void applyServiceList(Map<String, List<String>> services) {
+    synchronized Change applyServiceList(Map<String, List<String>> services) {
         Set<Match> current = matches(baseConfig, services);
-        listedRules = ruleNames(baseConfig);
-        baseConfig = baseConfig.withAwaitsServiceList(false);
-        tags.clear();
-        current.forEach(match -> tags.put(match.service(), services.getOrDefault(match.service(), List.of())));
+        Change change = Change.NONE;
         // Ignore an update that only removes services, so that a deregistration does not cause a reload. The unused
         // backends are removed with the next update that is applied. Do not ignore the update while some services could
         // not be published, because the removal may make room for them.
@@ -343,20 +233,19 @@ public final class PublishedServices implements Runnable {
                 || !effectiveConfig.unpublishedServices().isEmpty()) {
             listed.removeIf(match -> !current.contains(match) && !hasInstances(match));
             listed.addAll(current);
-        } else if (!effectiveConfig.awaitsServiceList()) {
-            return;
-        }
-        if (!withPublished(baseConfig, listed, rejected).equals(effectiveConfig)) {
-            int rejectedBefore = rejected.size();
-            ControllerConfig next = validatedConfig();
-            if (rejected.size() > rejectedBefore || next.services().equals(effectiveConfig.services())) {
+            if (!withPublished(baseConfig, listed, rejected).equals(effectiveConfig)) {
+                int rejectedBefore = rejected.size();
+                ControllerConfig next = validatedConfig();
                 // A service that cannot be published causes no reload, but it does cause validations.
-                limiter.charge();
-            } else {
-                limiter.chargeReload();
+                change = rejected.size() > rejectedBefore || next.services().equals(effectiveConfig.services())
+                        ? Change.VALIDATION
+                        : Change.RELOAD;
+                serve(next);
             }
-            serve(next);
         }
+        hasAllMatches = true;
+        isListed = true;
+        return change;
     }
 
     /**
@@ -405,11 +294,11 @@ public final class PublishedServices implements Runnable {
             return false; // The reconciler will hit the same error and report it.
         }
         if (error == null) {
-            lastValidConfig = next;
+            lastValid = next.services();
             return false;
         }
         Set<String> inUse = new HashSet<>();
-        lastValidConfig.services().forEach(service -> inUse.addAll(service.entryPoints()));
+        lastValid.forEach(service -> inUse.addAll(service.entryPoints()));
         Set<String> kept = next.services().stream()
                 .filter(service -> service.entryPoints().stream().anyMatch(inUse::contains))
                 .map(ServiceConfig::key)
@@ -438,7 +327,6 @@ public final class PublishedServices implements Runnable {
                 .filter(entry -> !effectiveConfig.unpublishedServices().contains(entry))
                 .forEach(entry -> log.warn("failed to publish service: error=\"{}\"", entry));
         effectiveConfig = next;
-        onChange.accept(next);
     }
 
     /**

@@ -1,14 +1,15 @@
 package registry.haproxy.reconcile;
 
 import java.io.IOException;
+import java.lang.module.ModuleDescriptor.Version;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -22,15 +23,15 @@ import registry.haproxy.catalog.DesiredState.View;
 import registry.haproxy.catalog.ServerWeights.Health;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.reconcile.Configurations.Reading;
 import registry.haproxy.reload.ConfigValidator;
 import registry.haproxy.reload.ConfigWriter;
 import registry.haproxy.reload.HaproxyProbe;
 import registry.haproxy.reload.Observation;
 import registry.haproxy.reload.OldWorkers;
 import registry.haproxy.reload.ReloadState;
-import registry.haproxy.render.ConfigRenderer;
-import registry.haproxy.render.HeldSelectors;
 import registry.haproxy.render.Structure;
+import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi.Session;
 import registry.haproxy.runtime.Slot;
@@ -65,7 +66,6 @@ public final class Reconciler implements AutoCloseable {
     /** The interval between passes while a change that takes several passes is in progress. */
     private static final Duration BUSY_INTERVAL = Duration.ofMillis(100);
 
-    private static final Duration FIRST_RESPONSE_TIMEOUT = Duration.ofSeconds(3);
     private static final Duration CACHE_REFRESH_TIMEOUT = Duration.ofSeconds(1);
 
     /** The time for which a command must keep failing before it causes a reload. */
@@ -91,21 +91,28 @@ public final class Reconciler implements AutoCloseable {
     /** The time at which each command that keeps failing causes a reload. */
     private final Map<String, Long> reloadDueAt = new HashMap<>();
 
-    /** The backend of each watched service that is one of the {@link HeldSelectors}, by watch key. */
-    private final Map<String, String> heldBackends = new HashMap<>();
+    private final Configurations configurations;
+    private final Renderers renderers;
+    private final Version installedVersion;
+    private final long startedAt;
 
-    private volatile ControllerConfig latestConfig;
-    private ConfigRenderer renderer;
-    private long configuredAt;
-    private volatile List<ServiceConfig> watched = List.of();
+    private EditProgress edit;
+    private Renderers.Choice configs;
+    private @Nullable String editProblem;
+    private volatile List<ServiceConfig> running = List.of();
+    private @Nullable ControllerConfig watched;
     private ReloadState reload;
     private @Nullable Plan lastPlan;
+
+    /** The reading for which {@link #lastPlan} was made. */
+    private @Nullable EditProgress plannedEdit;
+
     private long changeCount;
 
     /**
-     * Creates a reconciler. Call {@link #start} to start it.
+     * Creates a reconciler. Blocks like {@link Configurations#update}. Call {@link #start} to start it.
      *
-     * @param watch receives the services to watch, which include removed ones until their backends have left HAProxy
+     * @param watch receives the services to watch, which are those of both configurations and of HAProxy
      * @param onPass called after each pass
      * @param onCrash called if a pass fails in a way that cannot be reported as a problem
      */
@@ -119,9 +126,6 @@ public final class Reconciler implements AutoCloseable {
             Runnable onPass,
             Consumer<Throwable> onCrash)
             throws IOException {
-        this.latestConfig = config;
-        this.renderer = new ConfigRenderer(config);
-        this.configuredAt = clock.nanos();
         this.desired = desired;
         this.watch = watch;
         this.haproxy = haproxy;
@@ -133,13 +137,24 @@ public final class Reconciler implements AutoCloseable {
         this.oldWorkers = new OldWorkers(config.dataDir());
         this.monitor = new StatusMonitor(
                 haproxy.api(), desired, oldWorkers, status, clock, reason -> loop.execute(() -> forceReload(reason)));
-        this.reload = new ReloadState(config.haproxy().installation().config(), writer.readStructure(), configuredAt)
-                .withRunning(writer.readRunningStructure());
+        this.reload = writer.restore(clock.nanos());
+        this.installedVersion = HaproxyVersion.ofBinary(
+                        config.haproxy().installation().binary())
+                .orElse(HaproxyVersion.MIN_SUPPORTED);
+        this.configurations = new Configurations(config, reload.running(), desired, loop::wake);
+        this.edit = new EditProgress(configurations.reading());
+        this.startedAt = clock.nanos();
+        this.renderers = new Renderers(desired);
+        renderers.onReading(startedAt);
+        // The running services get the saved instances, before an edit can look them up.
+        Structure structure = reload.running();
+        desired.setRunning(structure == null ? List.of() : structure.services());
+        this.configs = choose(startedAt);
     }
 
     /** Starts the watches and the passes. */
     public void start() {
-        watchServices(latestConfig, true);
+        watchServices();
         loop.start();
     }
 
@@ -148,22 +163,18 @@ public final class Reconciler implements AutoCloseable {
         loop.wake();
     }
 
-    public void updateConfig(ControllerConfig next) {
-        latestConfig = next;
-        loop.wake();
+    public Configurations configurations() {
+        return configurations;
     }
 
-    /** Returns the configured services, and the removed ones that HAProxy still has. */
+    /** Returns the services that HAProxy runs or, if they are not known, those of the configuration. */
     public List<ServiceConfig> services() {
-        Map<String, ServiceConfig> all = new LinkedHashMap<>();
-        Stream.concat(latestConfig.services().stream(), watched.stream())
-                .forEach(service -> all.putIfAbsent(service.key(), service));
-        return List.copyOf(all.values());
+        return running;
     }
 
     private Duration step(long now) {
         try {
-            configure(latestConfig, now);
+            configure(now);
             if (lastPlan == null && !mayStart(now)) {
                 return BUSY_INTERVAL;
             }
@@ -176,46 +187,61 @@ public final class Reconciler implements AutoCloseable {
         }
     }
 
-    @SuppressWarnings("ReferenceEquality")
-    private void configure(ControllerConfig config, long now) {
-        boolean isNew = renderer.config() != config;
-        if (isNew) {
-            // Publishing a service also replaces the configuration, but keeps its haproxy section.
-            // It must not make HAProxy try again to bind a port that is in use.
-            if (renderer.config().haproxy() != config.haproxy()) {
+    private void configure(long now) {
+        Reading reading = configurations.reading();
+        if (reading.number() != edit.reading().number()) {
+            if (!reading.file().equals(edit.reading().file())) {
                 reload = reload.withoutRejection();
+                renderers.onReading(now);
             }
-            renderer = new ConfigRenderer(config, renderer.haproxyVersion());
-            configuredAt = now;
+            edit = new EditProgress(reading);
         }
-        watchServices(config, isNew);
+        configs = choose(now);
+        watchServices();
     }
 
-    private void watchServices(ControllerConfig config, boolean isNew) {
-        Map<String, ServiceConfig> all = new LinkedHashMap<>();
-        config.services().forEach(service -> all.put(service.key(), service));
-        heldBackends.clear();
-        for (Structure structure : reload.known().toList()) {
-            structure.services().forEach(service -> all.putIfAbsent(service.key(), service));
-            for (ServiceConfig held : HeldSelectors.of(structure, config.services())) {
-                String key = HeldSelectors.watchKey(structure, held.key());
-                all.put(key, held.withKey(key));
-                heldBackends.put(key, held.key());
-            }
+    private Renderers.Choice choose(long now) {
+        configurations.follow(
+                edit.reading(),
+                reload.running(),
+                lastPlan != null && lastPlan.seen().isTakeover());
+        Version version = haproxy.version().orElse(installedVersion);
+        return renderers.choose(edit.reading(), configurations.accepted(), reload.running(), version, now);
+    }
+
+    private void watchServices() {
+        Structure structure = reload.running();
+        List<ServiceConfig> current =
+                structure == null ? configs.current().config().services() : structure.services();
+        if (!current.equals(running)) {
+            desired.setRunning(current);
         }
-        List<ServiceConfig> services = List.copyOf(all.values());
-        if (isNew || !services.equals(watched)) {
-            watched = services;
-            watch.accept(config.with(services, config.unpublishedServices()));
+        running = current;
+        ControllerConfig file = edit.reading().file().config();
+        List<ServiceConfig> all = new ArrayList<>(current);
+        Stream.of(
+                        Stream.ofNullable(reload.onDisk()).map(Structure::services),
+                        Stream.ofNullable(configurations.accepted())
+                                .map(each -> each.config().services()),
+                        Stream.of(file.services()))
+                .flatMap(lists -> lists)
+                .filter(services -> !services.equals(current))
+                .forEach(all::addAll);
+        ControllerConfig next = file.with(all, List.of());
+        if (!next.equals(watched)) {
+            watched = next;
+            watch.accept(next);
         }
     }
 
     /** Returns whether the registry has responded, or has had enough time to do so. */
     private boolean mayStart(long now) {
-        List<View> views = desired.views(watched);
-        Duration timeout = views.stream().allMatch(View::isKnown) ? CACHE_REFRESH_TIMEOUT : FIRST_RESPONSE_TIMEOUT;
-        return views.stream().allMatch(view -> view.lastResponseAt() != null)
-                || now - configuredAt >= timeout.toNanos();
+        List<View> views = Objects.requireNonNull(watched).services().stream()
+                .map(desired::view)
+                .toList();
+        Duration timeout =
+                views.stream().allMatch(View::isKnown) ? CACHE_REFRESH_TIMEOUT : Renderers.FIRST_RESPONSE_TIMEOUT;
+        return views.stream().allMatch(view -> view.lastResponseAt() != null) || now - startedAt >= timeout.toNanos();
     }
 
     /** Runs one pass, and returns the delay until the next. A failure is reported as a problem. */
@@ -225,23 +251,27 @@ public final class Reconciler implements AutoCloseable {
         try (HaproxyProbe.Connection connection = haproxy.connect()) {
             Observation seen = haproxy.observe(
                     connection,
-                    renderer.config(),
-                    worker -> history.observe(worker, renderer::checkInterval, now),
+                    configs.current().config(),
+                    worker -> history.observe(worker, configs.current()::checkInterval, now),
                     writer.written(),
                     validator.result(),
                     now);
-            haproxy.version()
-                    .filter(version -> !version.equals(renderer.haproxyVersion()))
-                    .ifPresent(version -> renderer = new ConfigRenderer(renderer.config(), version));
+            if (!haproxy.version()
+                    .orElse(installedVersion)
+                    .equals(configs.current().haproxyVersion())) {
+                configs = choose(now);
+            }
             Worker worker = seen.worker();
             if (worker != null) {
                 forgetDeadInstances(worker);
             }
-            boolean hasWaited = now - configuredAt >= FIRST_RESPONSE_TIMEOUT.toNanos();
-            List<View> views = desired.views(watched, Plan.usable(seen.lastKnown()));
-            var plan = new Planner(renderer, seen, reload, history).plan(views, hasWaited, now);
+            var usable = Plan.usable(seen.lastKnown());
+            Plan plan =
+                    new Planner(configs, services -> desired.views(services, usable), seen, reload, history).plan(now);
             lastPlan = plan;
+            plannedEdit = edit;
             isBusy = apply(plan, seen, connection.session(), problems, now);
+            edit.record(plan);
         } catch (IOException e) {
             if (Thread.currentThread().isInterrupted()) {
                 return Loop.UNTIL_WOKEN;
@@ -263,9 +293,9 @@ public final class Reconciler implements AutoCloseable {
      * former instances from the snapshot.
      */
     private void forgetDeadInstances(Worker worker) {
-        for (ServiceConfig service : watched) {
-            String backend = heldBackends.getOrDefault(service.key(), service.key());
-            for (Slot slot : worker.allServers().getOrDefault(backend, List.of())) {
+        Structure loaded = reload.structureOf(worker);
+        for (ServiceConfig service : loaded == null ? running : loaded.services()) {
+            for (Slot slot : worker.allServers().getOrDefault(service.key(), List.of())) {
                 if (slot.isInService()
                         && slot.health() == Health.FAILED
                         && slot.isManaged()
@@ -294,6 +324,11 @@ public final class Reconciler implements AutoCloseable {
             writer.write(files);
         }
         advanceReload(plan, before);
+        Structure loaded = reload.running();
+        if (loaded != null && (before.running() == null || !loaded.hasSameSource(before.running()))) {
+            log.info("accepted configuration: config_version={}", loaded.version());
+            loop.wake();
+        }
         Worker worker = seen.worker();
         if (session == null || worker == null) {
             ConfigWriter.Written written = seen.written();
@@ -320,9 +355,8 @@ public final class Reconciler implements AutoCloseable {
         if (plan.reloadReason() != null) {
             forceReload(plan.reloadReason());
         }
-        Structure running = reload.running();
-        if (master != null && seen.processes() != null && running != null && !reload.isLoading()) {
-            oldWorkers.closeDueConnections(master, seen.processes(), worker, running, plan.services(), now);
+        if (master != null && seen.processes() != null && loaded != null && !reload.isLoading()) {
+            oldWorkers.closeDueConnections(master, seen.processes(), worker, loaded, plan.services(), now);
         }
         // Save the result of a first check promptly, because a reload would discard it.
         boolean awaitsCheck =
@@ -336,7 +370,7 @@ public final class Reconciler implements AutoCloseable {
     private void advanceReload(Plan plan, ReloadState before) {
         switch (reload.action()) {
             case NONE -> {}
-            case VALIDATE -> validator.validate(renderer.config(), plan.target());
+            case VALIDATE -> validator.validate(configs.current().config(), plan.target());
             case RELOAD -> {
                 log.info(
                         before.isLoading()
@@ -402,24 +436,48 @@ public final class Reconciler implements AutoCloseable {
     }
 
     private void report(List<String> problems, long now) {
-        Stream.of(writer.written().failure(), haproxy.masterProblem(reload.isLoading(), now))
+        List<String> obstacles = Stream.of(writer.written().failure(), haproxy.masterProblem(reload.isLoading(), now))
                 .filter(Objects::nonNull)
-                .forEach(problems::add);
-        if (reload.rejection() != null) {
-            // The status shows only the first problem, and a failed reload can be the cause of the others.
-            problems.addFirst(reload.rejection().reason());
-        }
+                .collect(Collectors.toCollection(ArrayList::new));
+        problems.addAll(obstacles);
         Plan plan = lastPlan;
+        boolean hasAccepted = configs.accepted() != null;
+        // The status shows only the first problem, and a failed reload can be the cause of the others.
+        String problem = plan == null || !edit.equals(plannedEdit) ? null : edit.problem(plan, reload, hasAccepted);
+        if (problem != null) {
+            problems.addFirst(problem);
+            if (!problem.equals(editProblem)) {
+                log.error("failed to apply configuration file: error=\"{}\"", problem);
+            }
+        }
+        editProblem = problem;
+        ReloadState.Rejection rejection = reload.rejection();
+        if (rejection != null) {
+            boolean isManual = haproxy.master() == null;
+            problems.addFirst(
+                    (isManual ? "" : "a reload of the running configuration is blocked: ") + rejection.reason());
+            if (isManual || configs.candidate() == null) {
+                obstacles.addFirst(problems.getFirst());
+            }
+        }
+        String outage = haproxy.outage(now);
+        Stream.ofNullable(outage).forEach(obstacles::add);
+        Structure target = plan == null ? null : plan.target();
         monitor.update(new PassResult(
-                renderer,
-                plan == null ? null : plan.target(),
+                configs.current(),
+                reload.isTargetEdit() && hasAccepted && reload.running() != null ? reload.running() : target,
                 plan == null ? List.of() : plan.services(),
                 haproxy.worker(),
-                plan != null && plan.isConverged() && !reload.isLoading() && problems.isEmpty(),
+                plan != null
+                        && plan.isConverged()
+                        && configs.candidate() == null
+                        && !reload.isLoading()
+                        && problems.isEmpty(),
                 new PassResult.Reloads(reload.reloads(), reload.isLoading()),
                 changeCount,
-                haproxy.outage(now),
+                outage,
                 problems));
+        monitor.setVerdict(edit.verdict(problem, reload, obstacles));
     }
 
     /** Stops the passes, and writes all files once more. */

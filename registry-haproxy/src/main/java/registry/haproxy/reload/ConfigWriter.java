@@ -52,13 +52,15 @@ public final class ConfigWriter implements AutoCloseable {
      * @param checkStates the last known servers, by backend
      * @param loadedVersion the version that HAProxy is running or last had on disk. Only a file with this version is
      *     worth a backup.
+     * @param triedEdit see {@link ReloadState#triedEdit}
      */
     public record Contents(
             Structure structure,
             @Nullable Structure running,
             SlotLayout layout,
             Map<String, List<Slot>> checkStates,
-            long loadedVersion) {}
+            long loadedVersion,
+            @Nullable String triedEdit) {}
 
     /**
      * The state of the files on disk.
@@ -75,6 +77,7 @@ public final class ConfigWriter implements AutoCloseable {
     private final ConfigFile file;
     private final Path structureFile;
     private final Path runningFile;
+    private final Path triedFile;
     private final Clock clock;
     private final Loop loop;
 
@@ -90,6 +93,7 @@ public final class ConfigWriter implements AutoCloseable {
         this.file = new ConfigFile(config.haproxy());
         this.structureFile = config.dataDir().resolve(STRUCTURE_FILE);
         this.runningFile = config.dataDir().resolve("running-structure.json");
+        this.triedFile = config.dataDir().resolve("tried-edit.json");
         this.written = new Written(file.version(), null, null);
         this.clock = clock;
         this.nextWriteAt = clock.nanos();
@@ -97,21 +101,20 @@ public final class ConfigWriter implements AutoCloseable {
         loop.start();
     }
 
-    /** Returns the structure that an earlier process left in {@code haproxy.cfg}, if it is known. */
-    public @Nullable Structure readStructure() {
-        Structure structure = StoredJson.read(structureFile, Structure.class);
-        return structure != null && structure.version() == written.version() ? structure : null;
+    /** Returns the state that an earlier process has left. */
+    public ReloadState restore(long now) {
+        Structure last = StoredJson.read(structureFile, Structure.class);
+        Structure onDisk = last != null && last.version() == written.version() ? last : null;
+        // This file exists if the process ended while a reload was pending.
+        Structure running = StoredJson.read(runningFile, Structure.class);
+        return new ReloadState(file.path(), onDisk, now)
+                .resuming(running == null ? last : running, StoredJson.read(triedFile, String.class));
     }
 
     /** Returns the services that were last written to {@code haproxy.cfg}, if they are known. */
     public static List<ServiceConfig> readServices(Path dataDir) {
         Structure structure = StoredJson.read(dataDir.resolve(STRUCTURE_FILE), Structure.class);
         return structure == null ? List.of() : structure.services();
-    }
-
-    /** Returns the structure that HAProxy ran if an earlier process ended during a reload. */
-    public @Nullable Structure readRunningStructure() {
-        return StoredJson.read(runningFile, Structure.class);
     }
 
     /** Schedules a write, which replaces any that has not started. */
@@ -176,8 +179,14 @@ public final class ConfigWriter implements AutoCloseable {
         Structure running = contents.running();
         boolean isReloadPending = running != null && running.version() != structure.version();
         if (running != null && isReloadPending && !running.equals(storedRunning)) {
-            StoredJson.write(runningFile, running);
+            StoredJson.writePrivate(runningFile, running);
             storedRunning = running;
+        }
+        String triedEdit = contents.triedEdit();
+        if (triedEdit == null) {
+            Files.deleteIfExists(triedFile);
+        } else {
+            StoredJson.write(triedFile, triedEdit);
         }
         structure.routes().save(file.path());
         long previous = written.version();
@@ -186,7 +195,7 @@ public final class ConfigWriter implements AutoCloseable {
         }
         file.write(structure.render(layout, state));
         if (!structure.equals(stored)) {
-            StoredJson.write(structureFile, structure);
+            StoredJson.writePrivate(structureFile, structure);
             stored = structure;
         }
         if (!isReloadPending) {

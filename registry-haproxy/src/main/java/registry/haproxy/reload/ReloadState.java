@@ -8,7 +8,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import registry.haproxy.render.HeldSelectors;
+import registry.haproxy.config.ConfigSource;
 import registry.haproxy.render.Structure;
 import registry.haproxy.runtime.MasterCli.Processes;
 import registry.haproxy.runtime.Worker;
@@ -25,9 +25,13 @@ import registry.haproxy.runtime.Worker;
  *       be lost, send it again, up to three attempts in total.
  * </ol>
  *
- * <p>A structure that is invalid or never takes effect is retried after 30 seconds. If HAProxy fails to load a valid
- * one, the running structure returns to disk, and reloads are retried with exponential backoff. This class only chooses
- * the structure of {@code haproxy.cfg}. {@code Planner} fills it with the current servers in every state.
+ * <p>The structure comes from an edit if there is one to try, and otherwise from the accepted configuration. One that
+ * is invalid or never takes effect is retried after 30 seconds. If HAProxy fails to load a valid one, the running
+ * structure returns to disk. The accepted configuration is then retried with exponential backoff, and an edit is not
+ * retried. The failure of an edit never holds back the accepted configuration.
+ *
+ * <p>This class only chooses the structure of {@code haproxy.cfg}. {@code Planner} fills it with the current servers in
+ * every state.
  *
  * <p>Instances are immutable and perform no I/O. Each transition modifies a private copy.
  */
@@ -58,7 +62,18 @@ public final class ReloadState {
     private record Validated(long version) implements Phase {}
 
     /** A reload that was requested but is not yet confirmed. */
-    private record Loading(long version, int failedBefore, long sentAt, int attempts) implements Phase {}
+    private record Loading(Structure structure, boolean isEdit, int failedBefore, long sentAt, int attempts)
+            implements Phase {}
+
+    /**
+     * The failure of an edit.
+     *
+     * @param retryAt when the edit is tried again, or null if only the operator can ask for that
+     */
+    public record Refusal(
+            @Nullable ConfigSource source,
+            String reason,
+            @Nullable Long retryAt) {}
 
     /** A failure after which a structure is not tried again before {@code retryAt}. */
     public sealed interface Rejection {
@@ -75,9 +90,20 @@ public final class ReloadState {
     private final Path file;
     private Phase phase = new Idle();
     private Action action = Action.NONE;
+
+    /** Whether {@link Action#EXPLAIN_FAILURE} concerns an edit. */
+    private boolean hasEditFailed;
+
     private @Nullable Rejection rejection;
+    private @Nullable Refusal refusal;
+    private @Nullable String triedEdit;
     private @Nullable Structure target;
+    private boolean isTargetEdit;
     private @Nullable Structure onDisk;
+
+    /** The structure that {@link #onDisk} has replaced, which HAProxy may have read just before. */
+    private @Nullable Structure formerlyOnDisk;
+
     private @Nullable Structure running;
     private long obsoleteVersion;
     private long lastReloadAt;
@@ -99,7 +125,11 @@ public final class ReloadState {
         var copy = new ReloadState(file, onDisk, 0);
         copy.phase = phase;
         copy.rejection = rejection;
+        copy.refusal = refusal;
+        copy.triedEdit = triedEdit;
         copy.target = target;
+        copy.isTargetEdit = isTargetEdit;
+        copy.formerlyOnDisk = formerlyOnDisk;
         copy.running = running;
         copy.obsoleteVersion = obsoleteVersion;
         copy.lastReloadAt = lastReloadAt;
@@ -114,6 +144,11 @@ public final class ReloadState {
     /** Returns the structure that HAProxy should run, or null before the first is known. */
     public @Nullable Structure target() {
         return target;
+    }
+
+    /** Returns whether the target comes from an edit, as opposed to the accepted configuration. */
+    public boolean isTargetEdit() {
+        return isTargetEdit;
     }
 
     /** Returns the structure that {@code haproxy.cfg} should have, or null to leave it alone. */
@@ -131,8 +166,30 @@ public final class ReloadState {
         return Stream.concat(Stream.ofNullable(onDisk), Stream.ofNullable(running));
     }
 
+    /** Returns the structure that a worker has loaded, or null if either is unknown. */
+    public @Nullable Structure structureOf(@Nullable Worker worker) {
+        return Stream.of(onDisk, running, formerlyOnDisk)
+                .filter(each -> each != null && worker != null && each.version() == worker.version())
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** Returns why the accepted configuration cannot be reloaded, or why the operator must reload HAProxy. */
     public @Nullable Rejection rejection() {
         return rejection;
+    }
+
+    /** Returns why an edit has failed, or null if it has not. */
+    public @Nullable Refusal refusalOf(@Nullable ConfigSource edit) {
+        return refusal != null && Objects.equals(refusal.source(), edit) ? refusal : null;
+    }
+
+    /**
+     * Returns the fingerprint of an edit that HAProxy was asked to load and has not loaded, or null. A stopped HAProxy
+     * does not get that edit, because it would probably fail to start.
+     */
+    public @Nullable String triedEdit() {
+        return triedEdit;
     }
 
     public long reloads() {
@@ -152,10 +209,21 @@ public final class ReloadState {
         return obsoleteVersion != 0;
     }
 
-    /** Returns a state that assumes this running structure until a worker shows otherwise. */
-    public ReloadState withRunning(@Nullable Structure structure) {
+    /** Returns the state after a restart. It assumes the running structure until a worker shows otherwise. */
+    ReloadState resuming(@Nullable Structure structure, @Nullable String lastTriedEdit) {
         ReloadState next = copy();
         next.running = structure;
+        next.triedEdit = lastTriedEdit;
+        return next;
+    }
+
+    /** Returns a state in which the running structure has been edited without a reload. */
+    public ReloadState adopting(Structure edited) {
+        ReloadState next = copy();
+        next.running = edited;
+        if (onDisk != null && onDisk.version() == edited.version()) {
+            next.onDisk = edited;
+        }
         return next;
     }
 
@@ -166,64 +234,111 @@ public final class ReloadState {
         return next;
     }
 
-    /** Returns a state in which a rejected structure is retried immediately. */
+    /** Returns a state in which a rejected structure or a refused edit is retried immediately. */
     public ReloadState withoutRejection() {
         ReloadState next = copy();
         next.rejection = null;
+        next.refusal = null;
+        next.triedEdit = null;
         return next;
     }
 
     /** Returns a state in which the rejection of a failed load has HAProxy's explanation appended. */
     public ReloadState explained(String cause) {
         ReloadState next = copy();
-        var last = (FailedLoad) Objects.requireNonNull(rejection);
-        next.rejection = new FailedLoad(last.reason() + ": " + cause, last.retryDelay(), last.retryAt());
+        if (hasEditFailed) {
+            Refusal last = Objects.requireNonNull(refusal);
+            next.refusal = new Refusal(last.source(), last.reason() + ": " + cause, null);
+        } else {
+            var last = (FailedLoad) Objects.requireNonNull(rejection);
+            next.rejection = new FailedLoad(last.reason() + ": " + cause, last.retryDelay(), last.retryAt());
+        }
         return next;
     }
 
     /**
      * Returns the state after one pass.
      *
-     * @param wanted the structure that HAProxy should run, or null if it is not known yet
+     * @param accepted the structure of the accepted configuration, or null if there is none
+     * @param edit the structure of an edit whose queries have been answered, or null
      */
-    public ReloadState next(@Nullable Structure wanted, Observation seen, long now) {
+    public ReloadState next(@Nullable Structure accepted, @Nullable Structure edit, Observation seen, long now) {
         ReloadState next = copy();
-        if (wanted != null) {
-            next.target = wanted.withVersion(versionOf(wanted, seen));
+        Structure wanted = accepted == null ? null : versioned(accepted, seen);
+        next.isTargetEdit = false;
+        if (edit != null && mayTry(edit, wanted, seen, now)) {
+            wanted = versioned(edit, seen);
+            next.isTargetEdit = true;
         }
-        next.observe(seen, now);
+        if (wanted != null) {
+            next.target = wanted;
+        }
+        next.observe(wanted, seen, now);
         if (phase instanceof Loading load) {
             next.verify(load, seen, now);
-        } else if (wanted != null) {
-            next.approach(Objects.requireNonNull(next.target), seen, now);
         } else {
-            // An unfinished validation would keep a supervised HAProxy from being restarted.
-            next.phase = new Idle();
+            next.withdrawAbandonedEdit(wanted);
+            if (wanted != null) {
+                next.approach(wanted, seen, now);
+            } else {
+                // An unfinished validation would keep a supervised HAProxy from being restarted.
+                next.phase = new Idle();
+            }
+        }
+        if (onDisk != null && next.onDisk != null && next.onDisk.version() != onDisk.version()) {
+            next.formerlyOnDisk = onDisk;
         }
         return next;
     }
 
+    /** Returns whether it is an edit's turn. A retry waits until the accepted configuration needs no reload. */
+    private boolean mayTry(Structure edit, @Nullable Structure accepted, Observation seen, long now) {
+        ConfigSource source = edit.source();
+        if (seen.worker() == null
+                && running != null
+                && triedEdit != null
+                && source != null
+                && triedEdit.equals(source.fingerprint())) {
+            return false;
+        }
+        Refusal last = refusalOf(source);
+        return last == null
+                || (last.retryAt() != null
+                        && now - last.retryAt() >= 0
+                        && (accepted == null || isInPlace(accepted, seen) || isRejected(accepted.version(), now)));
+    }
+
+    /** Returns whether HAProxy runs a structure or, if it is down, would start with it. */
+    private boolean isInPlace(Structure structure, Observation seen) {
+        Worker worker = seen.worker();
+        return worker == null
+                ? onDisk != null && onDisk.version() == structure.version()
+                : worker.version() == structure.version();
+    }
+
     /**
-     * Returns the version to give a structure. It avoids a reload, unless one is forced or there are
-     * {@link HeldSelectors}.
+     * Returns a structure with its version. That avoids a reload, unless one is forced or the source is another. The
+     * version thus tells which selectors a worker's backends follow.
      */
-    private long versionOf(Structure wanted, Observation seen) {
+    private Structure versioned(Structure wanted, Observation seen) {
         Set<Long> obsolete = new HashSet<>(Set.of(obsoleteVersion));
-        known().filter(each -> !HeldSelectors.of(each, wanted.services()).isEmpty())
-                .forEach(each -> obsolete.add(each.version()));
+        known().filter(each -> !each.hasSameSource(wanted)).forEach(each -> obsolete.add(each.version()));
         for (long version : List.of(seen.loadedVersion(), onDisk == null ? 0 : onDisk.version())) {
             if (!obsolete.contains(version) && Structure.hasSameHash(version, wanted.version())) {
-                return version;
+                return wanted.withVersion(version);
             }
         }
         long version = Structure.hasSameHash(obsoleteVersion, wanted.version()) ? obsoleteVersion : wanted.version();
         while (obsolete.contains(version)) {
             version = Structure.nextRevision(version);
         }
-        return version;
+        return wanted.withVersion(version);
     }
 
-    private void observe(Observation seen, long now) {
+    private void observe(@Nullable Structure wanted, Observation seen, long now) {
+        if (seen.isTakeover()) {
+            running = null;
+        }
         Worker worker = seen.worker();
         if (worker == null) {
             return;
@@ -235,20 +350,30 @@ public final class ReloadState {
         if (worker.version() != obsoleteVersion) {
             obsoleteVersion = 0;
         }
-        running = Stream.of(target, onDisk, running)
-                .filter(known -> known != null && known.version() == worker.version())
-                .findFirst()
-                .orElse(null);
+        running = wanted != null && wanted.version() == worker.version() ? wanted : structureOf(worker);
+    }
+
+    /** Takes an edit that is no longer wanted off the disk, where a restart of HAProxy would load it. */
+    private void withdrawAbandonedEdit(@Nullable Structure wanted) {
+        if (running != null
+                && onDisk != null
+                && !onDisk.hasSameSource(running)
+                && (wanted == null || !onDisk.hasSameSource(wanted))) {
+            onDisk = running;
+        }
     }
 
     private void approach(Structure wanted, Observation seen, long now) {
         long version = wanted.version();
-        Worker worker = seen.worker();
-        if (worker == null ? onDisk != null && onDisk.version() == version : worker.version() == version) {
+        // A failed load of the accepted configuration does not hold back an edit, which may remove its cause.
+        boolean isHeldBack = hasLoadFailed()
+                ? !isTargetEdit && (seen.worker() == null || isRejected(version, now))
+                : isRejected(version, now);
+        if (isInPlace(wanted, seen)) {
             onDisk = wanted;
             rejection = null;
             phase = new Idle();
-        } else if (isRejected(version, now) || (worker == null && hasLoadFailed())) {
+        } else if (isHeldBack) {
             phase = new Idle();
         } else if (phase.equals(new Validated(version))) {
             load(wanted, seen, now);
@@ -256,7 +381,7 @@ public final class ReloadState {
             phase = new Validating(version);
             action = Action.VALIDATE;
         } else if (seen.validation() != null && seen.validation().error() != null) {
-            reject(version, seen.validation().error(), now);
+            fail(wanted, isTargetEdit, seen.validation().error(), now);
         } else if (seen.validation() != null) {
             phase = new Validated(version);
             load(wanted, seen, now);
@@ -281,7 +406,10 @@ public final class ReloadState {
                 && now - lastReloadAt >= MIN_RELOAD_INTERVAL.toNanos()) {
             onDisk = wanted;
             if (seen.written().version() == wanted.version()) {
-                phase = new Loading(wanted.version(), processes.failed(), now, 1);
+                phase = new Loading(wanted, isTargetEdit, processes.failed(), now, 1);
+                if (isTargetEdit && wanted.source() != null) {
+                    triedEdit = wanted.source().fingerprint();
+                }
                 action = Action.RELOAD;
             }
         }
@@ -301,28 +429,35 @@ public final class ReloadState {
         }
         boolean isBusy = processes == null || processes.isReplacing(worker.pid());
         if (processes != null
-                && worker.version() == load.version()
+                && worker.version() == load.structure().version()
                 && processes.workers().contains(worker.pid())) {
             phase = new Idle();
+            triedEdit = load.isEdit() ? null : triedEdit;
             reloads++;
             lastReloadAt = now;
         } else if (processes != null && hasFailed(processes, load, age)) {
             onDisk = running;
             phase = new Idle();
-            Duration delay = nextBackoffDelay();
-            rejection = new FailedLoad("HAProxy could not load the configuration", delay, now + delay.toNanos());
+            String reason = "HAProxy could not load the configuration";
+            hasEditFailed = load.isEdit();
+            if (hasEditFailed) {
+                refusal = new Refusal(load.structure().source(), reason, null);
+            } else {
+                Duration delay = nextBackoffDelay();
+                rejection = new FailedLoad(reason, delay, now + delay.toNanos());
+            }
             action = Action.EXPLAIN_FAILURE;
         } else if (age < (isBusy ? LOAD_TIMEOUT : RELOAD_TIMEOUT).toNanos()) {
             return;
         } else if (load.attempts() < MAX_ATTEMPTS) {
-            phase = new Loading(load.version(), load.failedBefore(), now, load.attempts() + 1);
+            phase = new Loading(load.structure(), load.isEdit(), load.failedBefore(), now, load.attempts() + 1);
             action = Action.RELOAD;
         } else {
             String reason = "HAProxy did not load %s after repeated reload requests; check that the "
                     + "master responds on haproxy.master_socket and that HAProxy is "
                     + "started with -f for this file. In a container, mount the file's "
                     + "directory instead of the file itself";
-            reject(load.version(), reason.formatted(file), now);
+            fail(load.structure(), load.isEdit(), reason.formatted(file), now);
         }
     }
 
@@ -347,6 +482,15 @@ public final class ReloadState {
         }
         Duration doubled = last.retryDelay().multipliedBy(2);
         return doubled.compareTo(MAX_RETRY_DELAY) < 0 ? doubled : MAX_RETRY_DELAY;
+    }
+
+    private void fail(Structure structure, boolean isEdit, String reason, long now) {
+        if (isEdit) {
+            phase = new Idle();
+            refusal = new Refusal(structure.source(), reason, now + MIN_RETRY_DELAY.toNanos());
+        } else {
+            reject(structure.version(), reason, now);
+        }
     }
 
     private void reject(long version, String reason, long now) {

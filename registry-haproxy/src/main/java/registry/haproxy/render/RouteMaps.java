@@ -50,14 +50,6 @@ public record RouteMaps(Map<String, Map<String, String>> files) {
         return new RouteMaps(files);
     }
 
-    /** Returns whether these maps send every route of {@code other} to the same backend. */
-    public boolean containsAll(RouteMaps other) {
-        return other.files.entrySet().stream()
-                .allMatch(file -> files.getOrDefault(file.getKey(), Map.of())
-                        .entrySet()
-                        .containsAll(file.getValue().entrySet()));
-    }
-
     /**
      * Writes the map files whose contents have changed.
      *
@@ -94,21 +86,6 @@ public record RouteMaps(Map<String, Map<String, String>> files) {
                     .forEach(key -> changes.add(change("del", file, key)));
         });
         return changes;
-    }
-
-    /** Returns whether some request matches both keys, and HAProxy prefers the first. */
-    static boolean shadows(String key, String other) {
-        String host = host(key);
-        String otherHost = host(other);
-        String path = key.substring(host.length());
-        String otherPath = other.substring(otherHost.length());
-        return PRECEDENCE.compare(key, other) > 0
-                && List.of(host, host.replaceFirst("^[^.]*", "*"), "*").contains(otherHost)
-                && (path.startsWith(otherPath) || otherPath.startsWith(path));
-    }
-
-    private static String host(String key) {
-        return key.substring(0, key.indexOf('/'));
     }
 
     private static SlotChange change(String verb, String file, String entry) {

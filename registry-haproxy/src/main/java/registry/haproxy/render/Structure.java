@@ -2,12 +2,15 @@ package registry.haproxy.render;
 
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import registry.common.util.Sha256;
 import registry.haproxy.catalog.DesiredServer;
+import registry.haproxy.config.ConfigSource;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
@@ -19,6 +22,7 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
  * @param text the text of {@code haproxy.cfg}, with a {@link #placeholder} for each part that {@link #render} fills in
  * @param stateFile the prefix of the paths of the server state files
  * @param forbidsWarnings whether the configuration sets {@code zero-warning}
+ * @param source the settings from which the structure was rendered, or null if they are unknown
  */
 public record Structure(
         long version,
@@ -26,7 +30,8 @@ public record Structure(
         Map<String, Backend> backends,
         RouteMaps routes,
         String stateFile,
-        boolean forbidsWarnings) {
+        boolean forbidsWarnings,
+        @Nullable ConfigSource source) {
     public static final int MAX_SLOTS = 4096;
 
     /** The suffix of the state file that HAProxy reads when it starts, as opposed to reloads. */
@@ -62,6 +67,16 @@ public record Structure(
         }
     }
 
+    public Structure(
+            long version,
+            String text,
+            Map<String, Backend> backends,
+            RouteMaps routes,
+            String stateFile,
+            boolean forbidsWarnings) {
+        this(version, text, backends, routes, stateFile, forbidsWarnings, null);
+    }
+
     /** Returns the placeholder for {@link #VERSION}, {@link #STATE_FILE} or a backend's slots. */
     static String placeholder(String name) {
         return DELIMITER + name + DELIMITER;
@@ -83,7 +98,42 @@ public record Structure(
     }
 
     public Structure withVersion(long newVersion) {
-        return new Structure(newVersion, text, backends, routes, stateFile, forbidsWarnings);
+        return new Structure(newVersion, text, backends, routes, stateFile, forbidsWarnings, source);
+    }
+
+    public Structure withSource(ConfigSource newSource) {
+        return new Structure(version, text, backends, routes, stateFile, forbidsWarnings, newSource);
+    }
+
+    public boolean hasSameSource(Structure other) {
+        return Objects.equals(source, other.source);
+    }
+
+    /** Returns whether two structures differ at most in their slots and in what HAProxy can change at run time. */
+    public boolean hasSameText(Structure other) {
+        return text.equals(other.text)
+                && backends.entrySet().stream().allMatch(entry -> {
+                    Backend backend = other.backends.get(entry.getKey());
+                    return backend != null
+                            && backend.options().equals(entry.getValue().options());
+                });
+    }
+
+    /** Returns a copy with other routes, and with the source and the services of {@code edit}. */
+    public Structure withSettingsOf(Structure edit, RouteMaps newRoutes) {
+        Map<String, Backend> edited = new LinkedHashMap<>(backends);
+        edited.replaceAll((key, old) -> {
+            Backend next = edit.backends.getOrDefault(key, old);
+            return new Backend(
+                    next.service(), old.slots(), old.options(), next.check(), old.reusesSlots(), old.closesWhenDown());
+        });
+        return new Structure(version, text, edited, newRoutes, stateFile, forbidsWarnings, edit.source);
+    }
+
+    /** Returns the service with a key, or null if there is none. */
+    public @Nullable ServiceConfig service(String key) {
+        Backend backend = backends.get(key);
+        return backend == null ? null : backend.service();
     }
 
     public List<ServiceConfig> services() {

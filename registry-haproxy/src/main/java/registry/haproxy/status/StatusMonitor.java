@@ -46,6 +46,7 @@ public final class StatusMonitor implements AutoCloseable {
     private final ErrorRateTracker errorRates = new ErrorRateTracker();
 
     private volatile @Nullable PassResult latest;
+    private volatile @Nullable EditVerdict verdict;
     private volatile boolean isLoading;
 
     private @Nullable ConfigRenderer certificatesCheckedFor;
@@ -83,6 +84,14 @@ public final class StatusMonitor implements AutoCloseable {
         }
     }
 
+    /** Records the verdict of the pass that was last passed to {@link #update}. It is saved after the report. */
+    public void setVerdict(EditVerdict next) {
+        if (!next.equals(verdict)) {
+            verdict = next;
+            loop.wake();
+        }
+    }
+
     /** Saves the state and updates the report without waiting for the next interval. */
     public void wake() {
         loop.wake();
@@ -94,6 +103,7 @@ public final class StatusMonitor implements AutoCloseable {
     }
 
     private Duration step(long now) throws IOException {
+        EditVerdict lastVerdict = verdict;
         PassResult pass = Objects.requireNonNull(latest);
         List<String> outages = new ArrayList<>(Stream.ofNullable(pass.outage()).toList());
         if (pass.worker() != null) {
@@ -139,6 +149,9 @@ public final class StatusMonitor implements AutoCloseable {
         if (!isReportSaved) {
             board.save();
             isReportSaved = true;
+        }
+        if (lastVerdict != null) {
+            lastVerdict.save(pass.renderer().config().dataDir());
         }
         return INTERVAL;
     }

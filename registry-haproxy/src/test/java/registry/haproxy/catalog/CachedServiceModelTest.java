@@ -94,7 +94,7 @@ class CachedServiceModelTest {
                     List<DesiredServer> expected = expected(now, keepSeconds, isExplicit);
                     assertServes(cached.view(config, false, time), expected, now);
                     expected.removeIf(server -> !survivesRestart(server));
-                    CachedService restarted = CachedService.restore(cached.save(time));
+                    CachedService restarted = CachedService.restore(cached.save(config, time));
                     assertServes(restarted.view(config, false, time), expected, now);
                     if (!isExplicit) {
                         expected.forEach(server -> restarted.forgetIfKept(server.endpoint()));

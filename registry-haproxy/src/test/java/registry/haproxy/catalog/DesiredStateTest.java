@@ -125,18 +125,34 @@ class DesiredStateTest {
         assertThat(open().instances(service("tags: [blue]"))).isEmpty();
     }
 
-    /**
-     * A read with an outdated configuration must not discard the cached instances. Such a read happens when the
-     * configuration is replaced in the middle of a reconciliation pass.
-     */
     @Test
-    void readWithOutdatedConfigKeepsCachedInstances() {
+    void editHasItsOwnEntryAndIsNotSaved() throws IOException {
         DesiredState state = open();
         ServiceConfig blue = service("tags: [blue]");
-        state.applyResponse(service(""), draining(1), 7);
-        state.applyResponse(blue, draining(2), 7);
-        assertThat(state.instances(service(""))).isEmpty();
-        assertThat(state.instances(blue)).contains(draining(2).instances());
+        state.setRunning(List.of(service("")));
+        state.applyResponse(service(""), passing(1), 7);
+        state.applyResponse(service(""), failing(1), 8);
+        state.applyResponse(blue, passing(2), 8);
+        state.applyResponse(service("shop", ""), passing(1), 8);
+        state.save();
+
+        assertThat(state.instances(blue)).contains(passing(2).instances());
+        assertThat(state.instances(service(""))).contains(passing(1).instances());
+        assertThat(open().instances(service(""))).contains(passing(1).instances());
+        assertThat(open().instances(service("shop", ""))).isEmpty();
+    }
+
+    @Test
+    void editWithSameQueryContinuesToKeepInstancesAfterItsOwnResponse() {
+        DesiredState state = open();
+        ServiceConfig edited = service("health: warning");
+        state.applyResponse(service(""), passing(1), 7);
+        state.applyResponse(service(""), failing(1), 8);
+        assertThat(state.instances(edited)).isEmpty();
+
+        state.applyResponse(edited, failing(1), 8);
+
+        assertThat(state.instances(edited)).contains(passing(1).instances());
     }
 
     @Test

@@ -2,8 +2,11 @@ package registry.haproxy.reconcile;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.IOException;
 import java.net.InetAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -13,24 +16,28 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.DesiredState.View;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ConfigSource;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.StoredJson;
 import registry.haproxy.reload.ConfigWriter;
 import registry.haproxy.reload.ConfigWriter.Contents;
 import registry.haproxy.reload.Observation;
 import registry.haproxy.reload.Observation.Validation;
 import registry.haproxy.reload.ReloadState;
 import registry.haproxy.render.ConfigRenderer;
-import registry.haproxy.render.HeldSelectors;
+import registry.haproxy.render.Structure;
 import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.MasterCli.Processes;
 import registry.haproxy.runtime.Slot;
@@ -51,6 +58,7 @@ class PlanTest {
     private final Map<String, List<Slot>> servers = new HashMap<>();
     private final SlotHistory history = new SlotHistory();
     private ConfigRenderer renderer = EDITS.getFirst();
+    private ConfigRenderer accepted;
     private ReloadState state = new ReloadState(Path.of("/haproxy.cfg"), null, 0);
     private Contents queued;
     private Contents onDisk;
@@ -118,22 +126,23 @@ class PlanTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"dc2, web-dc2, false", "dc2, web, true", "spare, spare, true"})
-    void firstStartWaitsOnlyForConfiguredServices(String backup, String failing, boolean waits) {
+    @CsvSource({"dc2, web-dc2, 1, false", "dc2, web-dc2, 0, true", "dc2, web, 0, true", "spare, spare, 1, true"})
+    void takeoverWaitsForEveryQueryExceptBackupDatacenterOfServiceWithInstances(
+            String backup, String failing, int instances, boolean waits) {
         String text = "services: {web: {bind: ':80', backup: %s}, spare: {}}".formatted(backup);
-        ControllerConfig config = ConfigReader.parse(Path.of("/in.yaml"), text);
-        List<View> views = config.services().stream()
-                .map(service -> view(service, !service.key().equals(failing), List.of()))
-                .toList();
+        var config = new ConfigRenderer(ConfigReader.parse(Path.of("/in.yaml"), text), HaproxyVersion.MIN_SUPPORTED);
         var written = new ConfigWriter.Written(0, null, null);
         var seen = new Observation(null, null, true, false, null, written, null);
 
-        Plan plan = new Planner(new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED), seen, state, history)
-                .plan(views, true, now);
+        Plan plan = plan(
+                config,
+                seen,
+                service -> view(
+                        service,
+                        !service.key().equals(failing),
+                        List.of(instance(2)).subList(0, instances)));
 
-        assertThat(plan.problems())
-                .filteredOn(each -> each.contains("postponed"))
-                .hasSize(waits ? 1 : 0);
+        assertThat(plan.obstacle() != null).isEqualTo(waits);
     }
 
     @Test
@@ -144,13 +153,16 @@ class PlanTest {
         renderer = EDITS.getLast();
         assertThat(pass(false).reload().action()).isEqualTo(ReloadState.Action.VALIDATE);
 
-        ControllerConfig renamed = ConfigReader.parse(Path.of("/in.yaml"), "services: {shop: {bind: ':80'}}");
-        List<View> views = List.of(view(renamed.services().getFirst(), false, List.of()));
+        var renamed = new ConfigRenderer(
+                ConfigReader.parse(Path.of("/in.yaml"), "services: {shop: {bind: ':80'}}"),
+                HaproxyVersion.MIN_SUPPORTED);
         var written = new ConfigWriter.Written(loaded, null, null);
         var stopped = new Observation(null, previous, false, true, null, written, new Validation(null));
         for (int pass = 0; pass < 5; pass++) {
-            state = new Planner(new ConfigRenderer(renamed, HaproxyVersion.MIN_SUPPORTED), stopped, state, history)
-                    .plan(views, true, now)
+            state = plan(
+                            renamed,
+                            stopped,
+                            service -> view(service, !service.key().equals("shop"), List.of()))
                     .reload();
         }
 
@@ -159,30 +171,89 @@ class PlanTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"true, true", "false, false"})
-    void editWaitsForUnreachableBackupDatacenterOnlyIfItHasServerUp(boolean hasServer, boolean waits) {
-        String text = "services: {web: {bind: ':80', backup: dc2, tags: [%s], backend: [retries %d]}}";
+    @CsvSource(delimiter = '|', textBlock = """
+                    route: {frontend: f}, tags: [blue]               | false
+                    route: {frontend: f}, port: 8443                 | false
+                    route: {frontend: f}, drain: 1s                  | false
+                    route: {frontend: f, hosts: a}                   | false
+                    route: {frontend: f, hosts: a}, tags: [blue]     | true
+                    route: {frontend: f}, tags: [blue], slots: 16    | true
+                    route: {frontend: f}, port: 8443, backend: retries 1 | true
+                    """)
+    void selectorWaitsForReloadOnlyWithAnotherChange(String settings, boolean reloads) {
+        Function<String, ConfigRenderer> parse = text -> new ConfigRenderer(
+                ConfigReader.parse(
+                        Path.of("/in.yaml"), "frontends: {f: {bind: ':80'}}\nservices: {web: {" + text + "}}"),
+                HaproxyVersion.MIN_SUPPORTED);
+        renderer = parse.apply("route: {frontend: f}");
+        for (int pass = 0; pass < 100; pass++) {
+            pass(false);
+        }
+        Structure before = state.running();
+
+        renderer = parse.apply(settings);
+        Plan plan = pass(false);
+
+        assertThat(plan.needsReload()).isEqualTo(reloads);
+        assertThat(state.running().equals(before)).isEqualTo(reloads);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, a, false", "20, b, false", "0, b, true", "100, b, true"})
+    void percentageNeedsReloadOnlyIfRoutesAndUsedSubsetsChangeTogether(int percent, String host, boolean reloads) {
+        String text = "frontends: {f: {bind: ':80'}}\n"
+                + "services: {web: {split: [{percent: %d, tags: c}], route: {frontend: f, hosts: %s}}}";
         renderer = new ConfigRenderer(
-                ConfigReader.parse(Path.of("/in.yaml"), text.formatted("blue", 1)), HaproxyVersion.MIN_SUPPORTED);
-        desired.put("web-dc2", hasServer ? List.of(instance(2)) : List.of());
+                ConfigReader.parse(Path.of("/in.yaml"), text.formatted(10, "a")), HaproxyVersion.MIN_SUPPORTED);
         for (int pass = 0; pass < 100; pass++) {
             pass(false);
         }
 
-        ControllerConfig edited = ConfigReader.parse(Path.of("/in.yaml"), text.formatted("green", 2));
-        List<View> views = new ArrayList<>();
-        edited.services()
-                .forEach(service -> views.add(view(service, service.key().equals("web"), List.of())));
-        for (ServiceConfig held : HeldSelectors.of(state.running(), edited.services())) {
-            String key = HeldSelectors.watchKey(state.running(), held.key());
-            views.add(view(held.withKey(key), true, desired.get(held.key())));
-        }
-        var written = new ConfigWriter.Written(loaded, null, null);
-        var seen = new Observation(previous, previous, false, true, null, written, null);
-        Plan plan = new Planner(new ConfigRenderer(edited, HaproxyVersion.MIN_SUPPORTED), seen, state, history)
-                .plan(views, true, now);
+        renderer = new ConfigRenderer(
+                ConfigReader.parse(Path.of("/in.yaml"), text.formatted(percent, host)), HaproxyVersion.MIN_SUPPORTED);
 
-        assertThat(plan.isReloadPostponed()).isEqualTo(waits);
+        assertThat(pass(false).needsReload()).isEqualTo(reloads);
+    }
+
+    @Test
+    void storedStructureRendersSameConfigurationWithoutTheToken(@TempDir Path directory) throws IOException {
+        Files.writeString(directory.resolve("t"), "defaults\n@defaults\n");
+        ControllerConfig config = ConfigReader.parse(directory.resolve("in.yaml"), """
+                token: the-secret
+                haproxy: {template: t, trusted_proxies: [10.0.0.0/8], global: [nbthread 1], stats_page: "http://a/"}
+                frontends:
+                  f: {bind: ":80", redirect_https: true}
+                  g: {bind: ":443", default: web, tls: {certificate: a.pem}}
+                services:
+                  web: {backup: dc2, split: [{percent: 5, tags: canary}], server_tls: {ca: ca.pem}, on_empty: keep}
+                publish: [{tag: t, frontend: g, host: "{name}.org", slots: 4, check: {path: /x}}]
+                """);
+        Structure structure = new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED)
+                .structure(Map.of())
+                .withSource(ConfigSource.of(config));
+        Path file = directory.resolve("structure.json");
+
+        StoredJson.writePrivate(file, structure);
+
+        assertThat(StoredJson.read(file, Structure.class).source().completedBy(config))
+                .isEqualTo(config);
+        assertThat(file).content().doesNotContain("the-secret");
+        assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
+                .isEqualTo("rw-------");
+    }
+
+    /** Plans for a file. The accepted configuration follows the running structure, as in the reconciler. */
+    private Plan plan(ConfigRenderer file, Observation seen, Function<ServiceConfig, View> views) {
+        Structure running = state.running();
+        accepted = Stream.concat(Stream.of(file, accepted), EDITS.stream())
+                .filter(each -> each != null
+                        && running != null
+                        && ConfigSource.of(each.config()).equals(running.source()))
+                .findFirst()
+                .orElse(null);
+        var configs =
+                new Renderers.Choice(accepted, file.equals(accepted) ? null : new Candidate(file, true, null, true));
+        return new Planner(configs, services -> services.stream().map(views).toList(), seen, state, history).plan(now);
     }
 
     private static View view(ServiceConfig service, boolean isKnown, List<DesiredServer> instances) {
@@ -196,7 +267,7 @@ class PlanTest {
                 List.of(),
                 Set.of(),
                 lastResponseAt,
-                null,
+                isKnown ? null : "refused",
                 null,
                 false);
     }
@@ -248,10 +319,7 @@ class PlanTest {
                 : new ConfigWriter.Written(onDisk.structure().version(), onDisk.layout(), null);
         var seen = new Observation(
                 worker, previous, false, true, new Processes(1, failed, Set.of(pid), Set.of()), written, validation);
-        List<View> views = renderer.config().services().stream()
-                .map(service -> view(service, true, desired.get(service.key())))
-                .toList();
-        var plan = new Planner(renderer, seen, state, history).plan(views, true, now);
+        Plan plan = plan(renderer, seen, service -> view(service, true, desired.get(service.key())));
         state = plan.reload();
         previous = worker;
         queued = plan.files();

@@ -18,7 +18,6 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import registry.common.task.Clock;
 import registry.common.task.VirtualClock;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.DesiredState;
@@ -80,6 +79,7 @@ final class PublishRulesModelTest {
         for (long seed = SEED; seed < SEED + Integer.getInteger("registry.runs", 20); seed++) {
             random = Random.from(new SplittableRandom(seed));
             instances.clear();
+            served = null;
             ControllerConfig config = generateConfig();
             start(config, directory.resolve(seed + ".json"));
             for (int port = 10; port < 22; port++) {
@@ -95,7 +95,6 @@ final class PublishRulesModelTest {
             // A restarted controller has the same routes before the registry responds.
             desired.save();
             start(config, directory.resolve(seed + ".json"));
-            published.updateConfig(config, Map.of());
             assertMatchesModel(seed);
         }
     }
@@ -135,9 +134,9 @@ final class PublishRulesModelTest {
     }
 
     private void start(ControllerConfig config, Path cache) {
-        served = config;
         desired = new DesiredState(cache, clock);
-        published = new PublishedServices(config, desired, List::of, next -> served = next, () -> 0, Clock.SYSTEM);
+        published = new PublishedServices(config, served == null ? List.of() : served.services(), desired);
+        served = published.config();
     }
 
     /** Delivers the responses of two rounds of blocking queries. */
@@ -148,6 +147,7 @@ final class PublishRulesModelTest {
         }
         for (int round = 0; round < 2; round++) {
             published.applyServiceList(catalog);
+            served = published.config();
             desired.retainServices(served.services());
             for (ServiceConfig backend : served.services()) {
                 List<DesiredServer> servers = ports(

@@ -8,7 +8,6 @@ import com.sun.net.httpserver.HttpServer;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -34,9 +33,7 @@ import registry.haproxy.catalog.HealthResponse;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
-import registry.haproxy.config.StoredJson;
 import registry.haproxy.reconcile.PublishedServices.Match;
-import registry.haproxy.render.ConfigRenderer;
 
 @Tag("verify")
 class PublishedServicesTest {
@@ -46,7 +43,6 @@ class PublishedServicesTest {
     private DesiredState desired;
     private ControllerConfig served;
     private PublishedServices published;
-    private List<RegistryClient> agents = List.of();
 
     private ControllerConfig config(String tagAndSettings) {
         return ConfigReader.parse(directory.resolve("in.yaml"), """
@@ -61,8 +57,12 @@ class PublishedServicesTest {
     void setUp() {
         served = config("public");
         desired = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM);
-        published =
-                new PublishedServices(served, desired, () -> agents, config -> served = config, () -> 0, Clock.SYSTEM);
+        published = new PublishedServices(served, List.of(), desired);
+    }
+
+    private void edit(ControllerConfig next) {
+        published = published.edited(next, null);
+        served = published.config();
     }
 
     private List<String> list(String... names) {
@@ -76,6 +76,7 @@ class PublishedServicesTest {
 
     private List<String> list(Map<String, List<String>> services) {
         published.applyServiceList(services);
+        served = published.config();
         return served.services().stream().map(ServiceConfig::key).toList();
     }
 
@@ -105,22 +106,19 @@ class PublishedServicesTest {
     @Test
     void typoInRuleDoesNotUnpublishItsServices() {
         list("shop");
-        published.updateConfig(config("public, server_options: typo"), Map.of());
+        edit(config("public, server_options: typo"));
         assertThat(served.services()).hasSize(1);
         assertThat(list("shop", "taken")).contains("web:public:NAME.org:shop");
 
-        published.updateConfig(config("public"), Map.of());
+        edit(config("public"));
         assertThat(list("shop", "taken")).containsExactly("web:public:NAME.org:shop");
     }
 
     @Test
-    void typoInRenamedRuleDoesNotUnpublishItsServicesAfterRestart() throws Exception {
+    void typoInRenamedRuleDoesNotUnpublishItsServicesAfterRestart() {
         list("shop");
-        Path file = Files.createDirectories(served.dataDir()).resolve("structure.json");
-        StoredJson.write(file, new ConfigRenderer(served).structure(Map.of()));
-        ControllerConfig edited = config("x, server_options: typo");
 
-        published = new PublishedServices(edited, desired, () -> agents, next -> served = next, () -> 0, Clock.SYSTEM);
+        published = new PublishedServices(config("x, server_options: typo"), served.services(), desired);
 
         assertThat(list(Map.of("shop", List.of("x")))).containsExactly("web:x:NAME.org:shop");
     }
@@ -134,10 +132,23 @@ class PublishedServicesTest {
     }
 
     @Test
-    void reloadAppliesChangedTagWithoutAnotherResponse() {
+    void editWaitsForListOnlyIfItHasAnotherRule() {
         list("shop");
-        published.updateConfig(config("x"), Map.of());
-        assertThat(served.services()).map(ServiceConfig::key).containsExactly("web:x:NAME.org:shop");
+        assertThat(published.edited(config("public, drain: 1s"), null).isListed())
+                .isTrue();
+
+        edit(config("x"));
+
+        assertThat(published.isListed()).isFalse();
+        assertThat(list("shop")).contains("web:x:NAME.org:shop");
+        assertThat(published.isListed()).isTrue();
+    }
+
+    @Test
+    void findsTypoInRuleThatHasNoService() {
+        assertThat(published.ruleError()).isNull();
+        edit(config("public, server_options: typo"));
+        assertThat(published.ruleError()).contains("typo");
     }
 
     /**
@@ -163,7 +174,7 @@ class PublishedServicesTest {
                 .contains("web:public:NAME.org:taken");
         assertThat(list("a", "b", "n", "s", "taken", "z")).hasSize(5).contains("web:public:NAME.org:n");
         // Reloading the configuration retries the service, which is rejected again.
-        published.updateConfig(served.with(List.of(), List.of()), Map.of());
+        edit(served.with(List.of(), List.of()));
         assertThat(served.services()).hasSize(5);
     }
 
@@ -171,7 +182,7 @@ class PublishedServicesTest {
     @Test
     void reusesConnectionToAgent() throws Exception {
         Set<Integer> connections = ConcurrentHashMap.newKeySet();
-        var requests = new CountDownLatch(2);
+        var requests = new CountDownLatch(3);
         HttpServer registry = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
         registry.createContext("/v1/catalog/services", exchange -> {
             connections.add(exchange.getRemoteAddress().getPort());
@@ -182,8 +193,11 @@ class PublishedServicesTest {
         });
         registry.start();
         int port = registry.getAddress().getPort();
-        agents = List.of(new RegistryClient(URI.create("http://127.0.0.1:" + port), null));
-        Thread watchThread = Thread.startVirtualThread(published);
+        var agents = List.of(new RegistryClient(URI.create("http://127.0.0.1:" + port), null));
+        var configurations = new Configurations(configFor(registry), null, desired, () -> {});
+        connections.clear();
+        Thread watchThread =
+                Thread.startVirtualThread(new ServiceListWatch(configurations, () -> agents, () -> 0, Clock.SYSTEM));
         try {
             assertThat(requests.await(WAIT_SECONDS, TimeUnit.SECONDS)).isTrue();
         } finally {

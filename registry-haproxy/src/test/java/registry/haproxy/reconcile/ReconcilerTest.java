@@ -83,6 +83,10 @@ class ReconcilerTest {
         clock.advance(Duration.ZERO);
     }
 
+    private void update(ControllerConfig next) {
+        reconciler.configurations().update(next, List.of());
+    }
+
     private ControllerConfig parseConfig(String extraServices) {
         String text = """
                 data_dir: data
@@ -184,7 +188,7 @@ class ReconcilerTest {
         clock.advance(Duration.ofSeconds(2));
         assertThat(status.latest().inSync()).isTrue();
 
-        reconciler.updateConfig(parseConfig("  c: {bind: ':1003'}"));
+        update(parseConfig("  c: {bind: ':1003'}"));
         clock.advance(Duration.ZERO);
 
         assertThat(status.latest().inSync()).isFalse();
@@ -274,7 +278,7 @@ class ReconcilerTest {
                 haproxy: {config: haproxy.cfg, socket: run/ha.sock, binary: "%s"}
                 services: {a: {mode: tcp, check: {path: /}}, b: {}}
                 """.formatted(RealHaproxy.binary()));
-        reconciler.updateConfig(config);
+        update(config);
         failInstance();
         observeServer("3 a 1 srv1 10.0.0.2 0 1 1 9 80 8 0 6");
 
@@ -295,7 +299,7 @@ class ReconcilerTest {
         setInstances("a", 9);
         setInstances("b", 7);
         reconcile();
-        reconciler.updateConfig(parseConfig("  c: {bind: \":1003\"}"));
+        update(parseConfig("  c: {bind: \":1003\"}"));
         reconcile();
         assertThat(haproxy.changes()).isEmpty();
     }
@@ -334,8 +338,8 @@ class ReconcilerTest {
 
     /** The edit puts a section under the controller's management. The section's name is in the first column. */
     @ParameterizedTest
-    @CsvSource({"c, own, true", "c, srv1, true", "other, own, false"})
-    void sectionKeepsItsOwnServersUntilQuerySucceeds(String section, String server, boolean waits) throws IOException {
+    @CsvSource({"c, own", "c, srv1", "other, own"})
+    void sectionKeepsItsOwnServersUntilQuerySucceeds(String section, String server) throws IOException {
         reportLoadedConfiguration();
         observeServer(
                 "3 a 1 srv1 10.0.0.1 2 0 1 9 80 6 0 6\n5 %s 1 %s 10.0.0.9 2 0 1 9 80 6 0 6".formatted(section, server));
@@ -343,10 +347,10 @@ class ReconcilerTest {
         setInstances("b");
         reconcile();
         config = parseConfig("  c: {}");
-        reconciler.updateConfig(config);
+        update(config);
         clock.advance(Duration.ofSeconds(5));
         String generated = "backend c\n";
-        assertThat(readConfigFile().contains(generated)).isEqualTo(!waits);
+        assertThat(readConfigFile()).doesNotContain(generated);
 
         setInstances("c", 2);
         clock.advance(Duration.ofSeconds(1));
@@ -357,13 +361,13 @@ class ReconcilerTest {
     @Test
     void ignoresUserDefinedServersThatReplaceSlotsOfRemovedService() throws IOException {
         config = parseConfig("  c: {}");
-        reconciler.updateConfig(config);
+        update(config);
         haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
         List.of("a", "b", "c").forEach(this::setInstances);
         reloadManually();
         reconcile();
 
-        reconciler.updateConfig(parseConfig(""));
+        update(parseConfig(""));
         reloadManually();
         observeServer("5 c 1 srv1 10.0.0.9 2 0 1 9 80 6 0 6");
 
@@ -429,7 +433,7 @@ class ReconcilerTest {
         List.of("a", "b").forEach(this::setInstances);
         clock.advance(Duration.ofSeconds(10));
         config = parseConfig("  c: {bind: \":1003\"}");
-        reconciler.updateConfig(config);
+        update(config);
         setInstances("c");
         clock.advance(Duration.ofSeconds(10));
         assertThat(directory.resolve("haproxy.cfg")).content().contains("backend c");
@@ -440,7 +444,7 @@ class ReconcilerTest {
     void reportsMissingWriter() {
         haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
         config = parseConfig("  db: {bind: \":1003\", single_writer: true}");
-        reconciler.updateConfig(config);
+        update(config);
         List.of("a", "b", "db").forEach(this::setInstances);
         reconcile();
         assertThat(status.problem()).startsWith("db: no writer");

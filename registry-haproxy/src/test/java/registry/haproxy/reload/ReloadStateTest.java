@@ -8,6 +8,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ConfigSource;
 import registry.haproxy.render.RouteMaps;
 import registry.haproxy.render.Structure;
 import registry.haproxy.runtime.MasterCli.Processes;
@@ -26,6 +28,7 @@ class ReloadStateTest {
     private long workerPid = 7;
     private long loaded = 1 << 8;
     private Worker previous;
+    private Structure edit;
     private ReloadState state = new ReloadState(Path.of("/haproxy.cfg"), structure(loaded), now);
 
     private static Structure structure(long version) {
@@ -44,7 +47,7 @@ class ReloadStateTest {
                 loading || stopped ? null : processes,
                 written,
                 new Observation.Validation(null));
-        state = state.next(structure(version), seen, now);
+        state = state.next(structure(version), edit, seen, now);
         previous = worker;
         if (state.action() == ReloadState.Action.RELOAD) {
             requested++;
@@ -83,6 +86,23 @@ class ReloadStateTest {
         state = state.withoutRejection();
         stepFor(Duration.ofSeconds(1), VERSION);
         assertThat(requested).isEqualTo(8);
+    }
+
+    @Test
+    void editThatFailsToLoadIsNotRetriedAndHoldsNothingBack() {
+        var source = ConfigSource.of(ConfigReader.parse(Path.of("/in.yaml"), "services: {web: {}}"));
+        edit = structure(9 << 8).withSource(source);
+        failing = true;
+        stepFor(Duration.ofHours(1), loaded);
+        assertThat(requested).isEqualTo(1);
+        assertThat(state.refusalOf(source).retryAt()).isNull();
+        assertThat(state.onDisk().version()).isEqualTo(loaded);
+
+        stepFor(Duration.ofSeconds(1), VERSION);
+        assertThat(requested).as("for the accepted configuration").isEqualTo(2);
+        state = state.withoutRejection();
+        stepFor(Duration.ofSeconds(1), VERSION);
+        assertThat(state.triedEdit()).isEqualTo(source.fingerprint());
     }
 
     @Test

@@ -62,20 +62,4 @@ class RouteMapsTest {
             assertThat(map).isEqualTo(after);
         }
     }
-
-    @Test
-    void keyShadowsAnotherIfItTakesOneOfItsRequests() {
-        for (String key : KEYS) {
-            for (String other : KEYS) {
-                Map<String, String> both = new TreeMap<>(Map.of(key, "key"));
-                both.put(other, "other");
-                boolean takesRequest = REQUESTS.stream()
-                        .filter(each -> lookUp(Map.of(other, ""), each).isEmpty())
-                        .anyMatch(each -> lookUp(both, each).equals("key"));
-                assertThat(RouteMaps.shadows(key, other))
-                        .as("%s over %s", key, other)
-                        .isEqualTo(takesRequest);
-            }
-        }
-    }
 }
