@@ -516,7 +516,7 @@ final class ControllerFaultTest extends ControllerFixture {
                 config.listen(),
                 new HaproxyConfig(
                         haproxy.installation(),
-                        new Generated(null, null, haproxy.generated().timeout(), null, null, null),
+                        new Generated(null, null, haproxy.generated().timeout(), null, null, null, false),
                         null),
                 config.frontends(),
                 config.publish(),

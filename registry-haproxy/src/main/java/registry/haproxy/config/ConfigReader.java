@@ -87,7 +87,7 @@ public final class ConfigReader {
         document.throwIfInvalid();
         var root = (ObjectNode) completed;
         var reader = new ConfigReader(document);
-        reader.deriveDefaults(root, original);
+        reader.deriveDefaults(root, original, file);
         document.throwIfInvalid();
         root.put("file", file.getFileName().toString());
         try {
@@ -108,8 +108,16 @@ public final class ConfigReader {
      *
      * @param original the document as the user wrote it
      */
-    private void deriveDefaults(ObjectNode root, JsonNode original) {
+    private void deriveDefaults(ObjectNode root, JsonNode original, Path file) {
         var haproxy = (ObjectNode) root.get("haproxy");
+        Path output = Path.of(haproxy.get("config").textValue());
+        Stream<Path> template =
+                Stream.ofNullable(haproxy.path("template").textValue()).map(Path::of);
+        haproxy.put(
+                "has_private_source",
+                Stream.concat(Stream.of(file), template).anyMatch(source -> SourceFiles.isPrivate(source, output)));
+        JsonNode timeouts = original.at("/haproxy/timeout");
+        haproxy.withObject("/timeout").put("sets_idle", timeouts.has("client") || timeouts.has("server"));
         haproxy.putIfAbsent("state_file", TextNode.valueOf(root.get("data_dir").textValue() + "/server-state"));
         if (haproxy.has("template")) {
             readTemplate(haproxy);

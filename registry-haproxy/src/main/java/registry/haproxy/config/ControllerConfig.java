@@ -153,16 +153,26 @@ public record ControllerConfig(
             Path stateFile,
             String binary) {}
 
-    /** The settings for the parts of {@code haproxy.cfg} that all services share. */
+    /**
+     * The settings for the parts of {@code haproxy.cfg} that all services share.
+     *
+     * @param hasPrivateSource whether the configuration file or the template is {@linkplain SourceFiles private}
+     */
     public record Generated(
             @Nullable ConfigTemplate template,
             @Nullable Integer maxConnections,
             Timeouts timeout,
             List<String> trustedProxies,
             List<String> global,
-            List<String> defaults) {}
+            List<String> defaults,
+            boolean hasPrivateSource) {}
 
-    public record Timeouts(Duration connect, Duration client, Duration server) {}
+    /**
+     * The timeouts of the generated {@code defaults} section.
+     *
+     * @param setsIdle whether the file sets {@code client} or {@code server}
+     */
+    public record Timeouts(Duration connect, Duration client, Duration server, boolean setsIdle) {}
 
     /**
      * A shared frontend.
