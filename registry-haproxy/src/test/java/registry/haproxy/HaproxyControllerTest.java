@@ -101,7 +101,7 @@ final class HaproxyControllerTest extends ControllerFixture {
                 var blog = new BackendServer("blog")) {
             registry.put("shop", "s", "127.0.0.1", shop.port());
             registry.put("blog", "b", "127.0.0.1", blog.port());
-            start(routed("[shop.example.org]", "[/]", "[\"*.blog.example.org\"]", "[/]"));
+            start(routed("[shop.example.org]", "[/, /cart]", "[\"*.blog.example.org\"]", "[/]"));
             await().until(() -> httpGet("shop.example.org:80", "/x").endsWith("shop"));
             await().until(() -> httpGet("A.Blog.example.org", "/").endsWith("blog"));
             assertThat(httpGet("other.example.org", "/")).startsWith("HTTP/1.1 404");
