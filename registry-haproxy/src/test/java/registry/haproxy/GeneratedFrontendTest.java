@@ -122,9 +122,11 @@ final class GeneratedFrontendTest extends ControllerFixture {
                     """.formatted(frontend, certificate, plain, condition));
             await().until(() -> serving("web-dc2").contains(far.port()));
 
-            try (Socket client = sockets.createSocket(connect(), "localhost", frontend, true)) {
-                assertThat(request(client, "/", "")).endsWith("far");
-            }
+            await().untilAsserted(() -> {
+                try (Socket client = sockets.createSocket(connect(), "localhost", frontend, true)) {
+                    assertThat(request(client, "/", "")).endsWith("far");
+                }
+            });
             assertThat(httpGet(plain, "x", "/")).startsWith("HTTP/1.1 302");
             assertThat(httpGet(plain, "x", "/direct")).startsWith("HTTP/1.1 302");
         }

@@ -181,7 +181,6 @@ final class HealthCheckTest extends ControllerFixture {
         }
     }
 
-    /** The server that leads to a backup is always up, even if the backup has no instance. */
     @ParameterizedTest
     @ValueSource(strings = {"http", "tcp"})
     void stickyClientReturnsFromBackup(String mode) throws Exception {

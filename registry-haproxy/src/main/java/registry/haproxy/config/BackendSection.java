@@ -116,6 +116,11 @@ public record BackendSection(List<String> inherited, List<String> declared) {
         return declared.stream().anyMatch(CHECK.asMatchPredicate());
     }
 
+    /** Returns whether a line selects the protocol of the health check, as {@code option httpchk} does. */
+    public static boolean selectsCheck(String line) {
+        return startsWith(line, "option") && CHECK.matcher(line).matches();
+    }
+
     /**
      * Returns the lines that configure a protocol-level health check, such as {@code option httpchk}. These are the
      * section's own lines if it has any, and otherwise the lines from its {@code defaults} section. The list is empty

@@ -74,6 +74,7 @@ public final class ConfigRenderer {
     private final ConfigTemplate template;
     private final String otherFiles;
     private final GlobalSection global;
+    private final BackupLinks backups;
     private final Frontends frontends;
 
     /** The user's settings for each service's backend. */
@@ -120,7 +121,9 @@ public final class ConfigRenderer {
                 generated.add(key);
             }
         });
-        this.frontends = new Frontends(config, global, settings.getOrDefault(FRONTENDS, ""), generated);
+        this.backups = new BackupLinks(config, global, this::section, this::check);
+        this.frontends =
+                new Frontends(config, global, settings.getOrDefault(FRONTENDS, ""), generated, backups.frontendLimit());
     }
 
     /** Returns the lines that the user's settings contribute at a template directive. */
@@ -271,14 +274,15 @@ public final class ConfigRenderer {
     private String expand(Directive directive, @Nullable String key) {
         var out = new ConfigLines();
         switch (directive) {
-            case GLOBAL -> global.render(out);
+            case GLOBAL -> global.render(out, backups::connectionsFor);
             case DEFAULTS -> defaults(out);
             case FRONTENDS -> frontends.render(out);
-            case ISOLATED, INTERNAL -> standbyFrontends(out, directive == Directive.ISOLATED);
+            case ISOLATED, INTERNAL -> backups.renderSections(out, directive == Directive.ISOLATED);
             case BACKEND -> backend(out, service(key));
             case SERVERS -> {
                 out.addAll(check(service(key)).directives());
                 servers(out, service(key));
+                backups.renderLink(out, service(key));
             }
         }
         return out.toString();
@@ -300,35 +304,6 @@ public final class ConfigRenderer {
         out.addAll(haproxy.generated().defaults());
     }
 
-    /**
-     * Writes the frontends that receive the requests that a backend sends to its backup service.
-     *
-     * @param isolated whether to write an empty {@code defaults} section first, so that the frontends do not inherit
-     *     the user's defaults
-     */
-    private void standbyFrontends(ConfigLines out, boolean isolated) {
-        List<String> standbys = services.values().stream()
-                .map(service -> service.failover().standby())
-                .filter(Objects::nonNull)
-                .distinct()
-                .toList();
-        if (isolated && !standbys.isEmpty()) {
-            out.section("defaults");
-        }
-        for (String key : standbys) {
-            out.section("frontend " + standbyFrontend(key));
-            out.add(ConfigLines.mode(section(service(key)).isHttp() ? Mode.HTTP : Mode.TCP));
-            out.add(global.internalBind(key) + " accept-proxy");
-            // The frontend that accepted the client's connection enforces the real timeout.
-            out.add("timeout client 24d");
-            out.add("default_backend " + key);
-        }
-    }
-
-    private static String standbyFrontend(String key) {
-        return key + ":standby";
-    }
-
     private static void backendHeader(ConfigLines out, ServiceConfig service) {
         out.section("backend " + service.key());
         out.add(ConfigLines.mode(service.mode()));
@@ -341,6 +316,10 @@ public final class ConfigRenderer {
             out.add("log global");
         }
         out.addAll(check(service).directives());
+        // HAProxy prefers the first backup server. The link precedes those in the user's lines, but not the reserve.
+        if (!hasReserve(service)) {
+            backups.renderLink(out, service);
+        }
         List<String> rules = new ArrayList<>();
         if (service.mode() == Mode.HTTP && !section(service).has("retry-on")) {
             // A timeout is not retried, because the instance may still be running the request.
@@ -355,6 +334,9 @@ public final class ConfigRenderer {
                 config.isBackupDatacenter(service.key()) ? backupDatacenterLines(service) : service.backend(), rules);
         frontends.renderForwarding(out, service.key());
         servers(out, service);
+        if (hasReserve(service)) {
+            backups.renderLink(out, service);
+        }
     }
 
     /**
@@ -372,12 +354,13 @@ public final class ConfigRenderer {
         for (String line : service.backend()) {
             Matcher rule = MESSAGE_RULE.matcher(line);
             if (rule.matches() && !templateKeywords.contains(rule.group(1)) && skippedRuleSets.add(rule.group(1))) {
-                lines.add("%s allow if { fe_name %s }".formatted(rule.group(1), standbyFrontend(service.key())));
+                lines.add(
+                        "%s allow if { fe_name %s }".formatted(rule.group(1), BackupLinks.frontendName(service.key())));
             }
             // "allow" does not skip the redirect directive.
             lines.add(
                     line.strip().startsWith("redirect ")
-                            ? exceptInFrontend(line, standbyFrontend(service.key()))
+                            ? exceptInFrontend(line, BackupLinks.frontendName(service.key()))
                             : INSERTED_COOKIE.matcher(line).replaceFirst("$0-backup"));
         }
         return lines;
@@ -402,34 +385,6 @@ public final class ConfigRenderer {
         }
         // The user's own servers can follow.
         switchAutomaticSni(out, service, true);
-        if (service.failover().standby() != null) {
-            // A check that default-server enables is meant for the instances, and could take this server down.
-            // The server is thus always up, so a client that stuck to it would never return to the instances.
-            out.add("server %s %s no-check non-stick backup id %d%s"
-                    .formatted(
-                            service.failover().backup(),
-                            global.internalAddress(service.failover().standby()),
-                            BACKUP_ID,
-                            protocolToBackup(service)));
-        }
-    }
-
-    /**
-     * Returns the {@code proto} option of the server that leads to a backup, or an empty string. It selects HTTP/2 if
-     * the backup's instances speak only that. A detour through HTTP/1.1 would drop {@code :authority}, and would turn a
-     * gRPC error into a response without a status. The backup's frontend detects the protocol.
-     */
-    private String protocolToBackup(ServiceConfig service) {
-        ServiceConfig backup = service(service.failover().standby());
-        if (!section(service).isHttp() || !section(backup).isHttp()) {
-            return "";
-        }
-        if (section(service).last("http-reuse").orElse("").equals("http-reuse always")) {
-            // In HAProxy 2.6, an HTTP/2 connection hangs if it gets a second request before its PROXY header is sent.
-            return " proto h1";
-        }
-        String options = section(backup).serverOptions(backup.servers().options());
-        return CheckPolicy.hasOption(options, "(proto|alpn) h2") ? " proto h2" : "";
     }
 
     /**

@@ -71,6 +71,7 @@ final class Frontends {
     private final GlobalSection global;
     private final String defaults;
     private final Set<String> generatedBackends;
+    private final @Nullable Integer maxConnections;
     private final Map<FrontendConfig, Frontend> shared = new LinkedHashMap<>();
     private final Map<String, Frontend> dedicated = new LinkedHashMap<>();
 
@@ -79,12 +80,19 @@ final class Frontends {
      *
      * @param defaults the user's lines that the frontends inherit, followed by a section header
      * @param generatedBackends the keys of the HTTP backends in which every line is generated
+     * @param maxConnections the {@code maxconn} of a frontend for which the user has set none, or null
      */
-    Frontends(ControllerConfig config, GlobalSection global, String defaults, Set<String> generatedBackends) {
+    Frontends(
+            ControllerConfig config,
+            GlobalSection global,
+            String defaults,
+            Set<String> generatedBackends,
+            @Nullable Integer maxConnections) {
         this.config = config;
         this.global = global;
         this.defaults = defaults;
         this.generatedBackends = generatedBackends;
+        this.maxConnections = maxConnections;
         for (FrontendConfig each : config.frontends()) {
             if (!each.bind().isEmpty()) {
                 List<String> keys = config.services().stream()
@@ -194,6 +202,9 @@ final class Frontends {
         out.add(ConfigLines.mode(frontend.mode()));
         frontend.bind().forEach(bind -> out.add("bind " + bind + tls(frontend)));
         BackendSection section = section(frontend.userLines());
+        if (maxConnections != null && !section.has("maxconn")) {
+            out.add("maxconn " + maxConnections);
+        }
         if (usesGlobalLog(section)) {
             out.add("log global");
         }

@@ -5,8 +5,10 @@ import java.nio.file.Path;
 import java.util.Base64;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.IntToLongFunction;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import registry.common.util.Sha256;
 import registry.haproxy.config.ConfigTemplate;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
@@ -49,10 +51,21 @@ final class GlobalSection {
                 .reduce((_, later) -> later);
     }
 
-    /** Writes the lines that replace {@code @global}. */
-    void render(ConfigLines out) {
-        if (haproxy.generated().maxConnections() != null) {
-            addUnlessSet(out, "maxconn", "maxconn " + haproxy.generated().maxConnections());
+    /** Returns {@code haproxy.max_connections}, or null if it is not set or the user's {@code maxconn} replaces it. */
+    @Nullable
+    Integer maxConnections() {
+        return isSet("maxconn") ? null : haproxy.generated().maxConnections();
+    }
+
+    /**
+     * Writes the lines that replace {@code @global}.
+     *
+     * @param connectionsFor returns the number of connections that HAProxy counts for a number of clients
+     */
+    void render(ConfigLines out, IntToLongFunction connectionsFor) {
+        Integer clients = haproxy.generated().maxConnections();
+        if (clients != null) {
+            addUnlessSet(out, "maxconn", "maxconn " + connectionsFor.applyAsLong(clients));
             // When HAProxy estimates how many file descriptors it needs, it counts one for each
             // unused server slot. If the estimate exceeds the process's limit, "no strict-limits"
             // makes HAProxy log a warning instead of exiting.
@@ -103,8 +116,12 @@ final class GlobalSection {
 
     /** Returns the address and options with which a server connects to an internal socket. */
     String internalAddress(String name) {
-        String directory = isSet("chroot") ? "" : socketDirectory();
-        return "unix@" + directory + socketFile(name) + " send-proxy-v2 no-ssl";
+        return socketAddress(name) + " send-proxy-v2 no-ssl";
+    }
+
+    /** Returns the address of an internal socket, as a worker sees it. */
+    String socketAddress(String name) {
+        return "unix@" + (isSet("chroot") ? "" : socketDirectory()) + socketFile(name);
     }
 
     /** Implements {@link ConfigRenderer#sockets} for the rendered {@code text}. */

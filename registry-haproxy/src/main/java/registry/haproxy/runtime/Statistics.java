@@ -39,7 +39,8 @@ public final class Statistics {
             if (!status.equals("OPEN")) {
                 closed.add("frontend %s is not accepting connections: status %s".formatted(name, status));
             } else if (limit > 0 && count(row, "scur") >= limit) {
-                closed.add("all %d connections of frontend %s are in use; increase its maxconn".formatted(limit, name));
+                closed.add("all %d connections of frontend %s are in use; increase its maxconn or max_connections"
+                        .formatted(limit, name));
             }
         }
         return closed;

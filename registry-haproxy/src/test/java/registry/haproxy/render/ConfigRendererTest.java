@@ -191,7 +191,7 @@ class ConfigRendererTest {
         ControllerConfig config = config("  web: {bind: ':80', backup: dc2, check: {%s}}".formatted(check));
 
         assertThat(Rendering.render(new ConfigRenderer(config), 1, Map.of()).lines())
-                .filteredOn(line -> line.contains("http-check send"))
+                .filteredOn(line -> line.contains("http-check send meth"))
                 .hasSize(2)
                 .allMatch(line -> line.endsWith(" hdr Host " + host));
     }
@@ -226,6 +226,35 @@ class ConfigRendererTest {
 
         assertThat(text).contains(" backup id " + ConfigRenderer.BACKUP_ID + " proto h1\n");
         assertThat(Rendering.validate(config, text)).as(text).isNull();
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    ''                  | check: {path: /}, backend: [404]
+                    ''                  | backend: [option httpchk, 404]
+                    ''                  | backend: [404, option httpchk]
+                    ''                  | backend: [option tcp-check, 404]
+                    ''                  | backend: [404]
+                    option httpchk, 404 | ''
+                    option httpchk, 404 | check: {path: /}
+                    option httpchk, 404 | backend: [option httpchk GET /]
+                    option httpchk, 404 | backend: [http-check expect status 200]
+                    option httpchk, 404 | backend: [option mysql-check]
+                    option httpchk      | backend: [404]
+                    404                 | check: {path: /}
+                    404                 | ''
+                    default-server check agent-check agent-port 1 observe layer4 slowstart 1m | ''
+                    ''                  | split: [{tags: a, percent: 0}], backend: [default-server check maxconn 1]
+                    """)
+    void linksToBackupWhateverTheCheckOfTheService(String defaults, String settings) throws IOException {
+        String text = """
+                haproxy: {config: haproxy.cfg, binary: "%%s", defaults: [%s]}
+                services: {web: {backup: spare, %s}, other: {backup: spare}, spare: {bind: ':80'}}
+                """.formatted(defaults, settings).replace("404", "http-check disable-on-404");
+        ControllerConfig config =
+                ConfigReader.parse(directory.resolve("in.yaml"), text.formatted(RealHaproxy.binary()));
+
+        assertThat(ConfigFile.validationError(config)).isNull();
     }
 
     @Test
@@ -359,7 +388,7 @@ class ConfigRendererTest {
                 .map(socket -> ConfigReader.parse(directory.resolve("in.yaml"), text.formatted(socket)))
                 .flatMap(config -> new ConfigRenderer(config).sockets().stream())
                 .toList();
-        assertThat(sockets).hasSize(6).doesNotHaveDuplicates();
+        assertThat(sockets).hasSize(8).doesNotHaveDuplicates();
     }
 
     @ParameterizedTest

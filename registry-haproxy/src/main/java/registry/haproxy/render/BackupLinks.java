@@ -1,0 +1,215 @@
+package registry.haproxy.render;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import registry.haproxy.config.BackendSection;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.Mode;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
+
+/**
+ * The lines that connect services to their backups.
+ *
+ * <ol>
+ *   <li>A service's backend has one backup server, the <em>link</em>. It connects through a UNIX socket to an internal
+ *       frontend, which selects the backup's backend.
+ *   <li>The link tracks a <em>probe</em>, a server that only runs a health check. The link cannot run that check
+ *       itself, because the servers of a backend share one kind of check.
+ *   <li>The probe calls a monitoring frontend, which fails while {@code nbsrv} of the backup is 0. The link is then
+ *       down, with or without the controller.
+ * </ol>
+ */
+final class BackupLinks {
+    private static final String MONITOR = "backups:monitor";
+    private static final String DISABLE_ON_404 = "http-check disable-on-404";
+
+    /** The backends of the probes. A server can track another only if their backends agree on disable-on-404. */
+    private enum ProbeBackend {
+        WITHOUT_404("backups:"),
+        WITH_404("backups:404"),
+        WITH_404_BEFORE_3_4("backups:404-before-3.4");
+
+        private final String section;
+
+        ProbeBackend(String section) {
+            this.section = section;
+        }
+    }
+
+    private final GlobalSection global;
+    private final Function<ServiceConfig, BackendSection> sections;
+    private final Function<ServiceConfig, CheckPolicy> checks;
+    private final Map<String, ServiceConfig> services = new HashMap<>();
+
+    /** The services that have a backup. */
+    private final List<ServiceConfig> linked;
+
+    BackupLinks(
+            ControllerConfig config,
+            GlobalSection global,
+            Function<ServiceConfig, BackendSection> sections,
+            Function<ServiceConfig, CheckPolicy> checks) {
+        this.global = global;
+        this.sections = sections;
+        this.checks = checks;
+        config.services().forEach(service -> services.put(service.key(), service));
+        this.linked = config.services().stream().filter(BackupLinks::hasBackup).toList();
+    }
+
+    private static boolean hasBackup(ServiceConfig service) {
+        return service.failover().standby() != null;
+    }
+
+    static String frontendName(String backup) {
+        return backup + ":standby";
+    }
+
+    private ServiceConfig backupOf(ServiceConfig service) {
+        return Objects.requireNonNull(services.get(service.failover().standby()));
+    }
+
+    /**
+     * Returns the global {@code maxconn} that serves the given number of clients in any failover. HAProxy counts the
+     * connection of each link that a request crosses, and that of each probe, like a client's.
+     */
+    long connectionsFor(int clients) {
+        long longestChain = linked.stream()
+                .mapToLong(service -> Stream.iterate(service, BackupLinks::hasBackup, this::backupOf)
+                        .limit(linked.size())
+                        .count())
+                .max()
+                .orElse(0);
+        return clients * (1 + longestChain) + linked.size();
+    }
+
+    /** Returns the {@code maxconn} of each generated frontend, or null if the global limit suffices. */
+    @Nullable
+    Integer frontendLimit() {
+        return linked.isEmpty() ? null : global.maxConnections();
+    }
+
+    /**
+     * Writes the internal frontends and the probes.
+     *
+     * @param isolated whether to write an empty {@code defaults} section first, so that the sections do not inherit the
+     *     user's defaults
+     */
+    void renderSections(ConfigLines out, boolean isolated) {
+        if (linked.isEmpty()) {
+            return;
+        }
+        if (isolated) {
+            out.section("defaults");
+        }
+        for (ServiceConfig backup : backupsOf(linked)) {
+            out.section("frontend " + frontendName(backup.key()));
+            out.add(ConfigLines.mode(sections.apply(backup).isHttp() ? Mode.HTTP : Mode.TCP));
+            out.add(global.internalBind(backup.key()) + " accept-proxy");
+            if (frontendLimit() != null) {
+                out.add("maxconn " + frontendLimit());
+            }
+            // The frontend that accepted the client's connection enforces the real timeout.
+            out.add("timeout client 24d");
+            out.add("default_backend " + backup.key());
+        }
+        out.section("frontend " + MONITOR);
+        out.add("mode http");
+        out.add(global.internalBind(MONITOR));
+        out.add("timeout client 1m");
+        out.add("monitor-uri /");
+        // A stopping worker counts no servers, and can still receive a probe of its successor.
+        out.add("monitor fail if !{ stopping } { req.hdr(backend),nbsrv -m int eq 0 }");
+        linked.stream()
+                .collect(Collectors.groupingBy(this::probeBackend, TreeMap::new, Collectors.toList()))
+                .forEach((backend, mains) -> renderProbes(out, backend, backupsOf(mains)));
+    }
+
+    private List<ServiceConfig> backupsOf(List<ServiceConfig> mains) {
+        return mains.stream().map(this::backupOf).distinct().toList();
+    }
+
+    private void renderProbes(ConfigLines out, ProbeBackend backend, List<ServiceConfig> backups) {
+        out.section("backend " + backend.section);
+        out.add("mode http");
+        // A probe has to wait while HAProxy is at its connection limit, which says nothing about the backup.
+        List.of("connect", "server", "check").forEach(timeout -> out.add("timeout " + timeout + " 24d"));
+        out.add("option httpchk");
+        switch (backend) {
+            case WITHOUT_404 -> {}
+            case WITH_404 -> out.add(DISABLE_ON_404);
+            case WITH_404_BEFORE_3_4 ->
+                out.addVerbatim(".if version_before(3.4)\n    " + DISABLE_ON_404 + "\n.endif\n");
+        }
+        // This rule overrides inherited options such as ssl and send-proxy.
+        out.add("http-check connect proto h1");
+        out.add("http-check send hdr Backend %[srv_name]");
+        for (ServiceConfig backup : backups) {
+            out.add("server %s %s check inter 200ms fastinter 200ms downinter 200ms fall 1 rise 1 no-agent-check"
+                    .formatted(backup.key(), global.socketAddress(MONITOR)));
+        }
+    }
+
+    /**
+     * Finds out whether {@code disable-on-404} is in effect for a service. Before HAProxy 3.4, only a check of another
+     * protocol cancels it. Later versions attach it to the HTTP check rules of its own section.
+     */
+    private ProbeBackend probeBackend(ServiceConfig service) {
+        BackendSection section = sections.apply(service);
+        List<String> own = Stream.concat(checks.apply(service).directives().stream(), section.declared().stream())
+                .toList();
+        String protocol = Stream.concat(section.inherited().stream(), own.stream())
+                .filter(BackendSection::selectsCheck)
+                .reduce("", (_, later) -> later);
+        boolean isHttp = protocol.startsWith("option httpchk");
+        if (!section.has(DISABLE_ON_404) || !(isHttp || protocol.isEmpty())) {
+            return ProbeBackend.WITHOUT_404;
+        }
+        boolean hasOwnRules =
+                own.stream().anyMatch(line -> line.matches("option httpchk.*|http-check (?!disable-on|send-state).*"));
+        return isHttp && (hasOwnRules ? own : section.inherited()).contains(DISABLE_ON_404)
+                ? ProbeBackend.WITH_404
+                : ProbeBackend.WITH_404_BEFORE_3_4;
+    }
+
+    /** Writes the link of a service, if it has a backup. */
+    void renderLink(ConfigLines out, ServiceConfig service) {
+        if (!hasBackup(service)) {
+            return;
+        }
+        ServiceConfig backup = backupOf(service);
+        out.add("server " + service.failover().backup() + " " + global.internalAddress(backup.key())
+                + " track " + probeBackend(service).section + "/" + backup.key()
+                // The checks and limits of default-server are meant for one instance.
+                + " no-check no-agent-check maxconn 0 minconn 0 maxqueue 0 slowstart 0"
+                // An idle connection would count against maxconn, even after its client has left.
+                + " pool-max-conn 0"
+                // A client that stuck to the link would not return to the instances.
+                + " non-stick backup id " + ConfigRenderer.BACKUP_ID
+                + protocol(service, backup));
+    }
+
+    /**
+     * Returns the {@code proto} option of a link, or an empty string. It selects HTTP/2 if the backup's instances speak
+     * only that. A detour through HTTP/1.1 would drop {@code :authority}, and would turn a gRPC error into a response
+     * without a status. The backup's frontend detects the protocol.
+     */
+    private String protocol(ServiceConfig service, ServiceConfig backup) {
+        BackendSection section = sections.apply(service);
+        if (!section.isHttp() || !sections.apply(backup).isHttp()) {
+            return "";
+        }
+        if (section.last("http-reuse").orElse("").equals("http-reuse always")) {
+            // In HAProxy 2.6, an HTTP/2 connection hangs if it gets a second request before its PROXY header is sent.
+            return " proto h1";
+        }
+        String options = sections.apply(backup).serverOptions(backup.servers().options());
+        return CheckPolicy.hasOption(options, "(proto|alpn) h2") ? " proto h2" : "";
+    }
+}
