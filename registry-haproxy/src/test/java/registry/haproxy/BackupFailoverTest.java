@@ -49,6 +49,10 @@ final class BackupFailoverTest extends ControllerFixture {
         return httpGet(frontend, "x", path);
     }
 
+    private String reportedBackup() {
+        return controller.report().at("/services/0/backup").asText("");
+    }
+
     private void awaitResponse(String body) {
         await().untilAsserted(() -> assertThat(get("/")).endsWith(body));
     }
@@ -78,13 +82,15 @@ final class BackupFailoverTest extends ControllerFixture {
         start(main("backup: spare, %s, %s".formatted(page, MONITOR)) + "spare: {drain: 1h}");
         awaitResponse("spare");
         assertThat(get("/ready")).startsWith("HTTP/1.1 200");
+        await().until(this::reportedBackup, "spare"::equals);
         var running = sendSlowRequest();
         await().until(() -> spare.lastRequest().startsWith("GET /slow"));
 
-        registry.remove("spare", "s");
+        registry.putWithCheck("spare", "s", spare.port(), "_service_maintenance:s", "critical");
 
         awaitResponse("later");
         assertThat(get("/ready")).startsWith("HTTP/1.1 503");
+        await().until(this::reportedBackup, String::isEmpty);
         spare.release();
         assertThat(running.get()).endsWith("spare");
     }

@@ -172,7 +172,7 @@ public final class StatusBoard {
         return routes;
     }
 
-    /** Returns the first backup in a service's chain that has a server up, or null if there is none. */
+    /** Returns the first backup in a service's chain that has a usable server, or null if there is none. */
     private static @Nullable String usableBackup(
             ServiceConfig service, Map<String, ServiceConfig> byKey, PassResult pass) {
         // During an edit, old and new settings can form a cycle or refer to a removed service.
@@ -180,7 +180,7 @@ public final class StatusBoard {
         ServiceConfig link = service;
         while (link != null && visited.add(link.key())) {
             String standby = link.failover().standby();
-            if (standby != null && hasServerUp(pass.slots(standby))) {
+            if (standby != null && hasUsableServer(pass.slots(standby))) {
                 return link.failover().backup();
             }
             link = byKey.get(standby);
@@ -188,14 +188,15 @@ public final class StatusBoard {
         return null;
     }
 
-    private static boolean hasServerUp(List<Slot> slots) {
-        return slots.stream().anyMatch(slot -> slot.isInService() && slot.isUp());
+    private static boolean hasUsableServer(List<Slot> slots) {
+        return slots.stream()
+                .anyMatch(slot -> slot.isInService() && slot.isUp() && !slot.isDraining() && slot.weight() > 0);
     }
 
     /**
      * Returns the report for one backend.
      *
-     * @param backup the backup that receives the requests if no server is up, or null
+     * @param backup the backup that receives the requests if no server is usable, or null
      */
     static Backend describe(
             ServerComparison comparison,
@@ -211,13 +212,13 @@ public final class StatusBoard {
                 .filter(server -> errorRates.isFailing(service.key(), server.name()))
                 .map(Server::instance)
                 .toList();
-        int up = comparison.count(UP);
+        boolean isUsable = comparison.servers().stream().anyMatch(each -> each.state() == UP && each.weight() > 0);
         return Backend.of(b -> {
             b.key = service.key();
             b.service = service.service();
             b.datacenter = service.selector().datacenter();
             b.instances = view.instances().size();
-            b.up = up;
+            b.up = comparison.count(UP);
             b.down = comparison.count(DOWN);
             b.drained = comparison.count(DRAINED);
             b.skipped = view.skipped().size();
@@ -229,7 +230,7 @@ public final class StatusBoard {
             b.published = PublishRule.isPublished(service.key());
             b.routed = !routes.isEmpty();
             b.awaitsReload = awaitsReload;
-            b.backup = up == 0 ? backup : null;
+            b.backup = isUsable ? null : backup;
             b.failedPercent = requests.percent();
             b.failureImpact = requests.impact();
             b.failureCause = requests.cause().orElse("");
