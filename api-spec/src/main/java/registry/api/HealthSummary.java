@@ -172,6 +172,7 @@ public record HealthSummary(
         HAPROXY_NOT_REPORTING(Subject.HAPROXY),
         HAPROXY_ERROR(Subject.HAPROXY),
         HAPROXY_NO_INSTANCE(Subject.HAPROXY),
+        HAPROXY_FAILED_OVER(Subject.HAPROXY),
         HAPROXY_CERTIFICATE(Subject.HAPROXY),
         HAPROXY_CHECK_FAILING(Subject.HAPROXY),
         HAPROXY_OUT_OF_SYNC(Subject.HAPROXY),

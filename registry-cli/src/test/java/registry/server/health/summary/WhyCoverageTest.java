@@ -108,6 +108,7 @@ class WhyCoverageTest {
                         "mail lb1",
                         () -> backend(
                                 "mail", "'datacenter': 'dc2', 'differences': [{'server': 'app1/x', 'state': 'down'}]"));
+            case HAPROXY_FAILED_OVER -> new Row("web lb1", () -> backend("web", "'routed': true, 'backup': 'dc2'"));
             case HAPROXY_CERTIFICATE ->
                 new Row("lb1", () -> report("'expiringCertificates': {'a.pem': '" + START + "'}", "'up': 2"));
             case HAPROXY_CHECK_FAILING -> new Row("web app1 lb1", () -> backend("web", difference(1, "down")));

@@ -154,6 +154,7 @@ final class HealthEvaluator {
             if (balancer.status() == LoadBalancer.Status.REPORTING && balancer.isServing()) {
                 balancer.findProblems(this::isExplained, observed.now())
                         .forEach(each -> problems.add(withInstanceRisks(each, balancer)));
+                balancer.failoverProblem(this::isFailoverReported).ifPresent(problems::add);
             }
             if (balancer.isServing()) {
                 continue;
@@ -335,6 +336,15 @@ final class HealthEvaluator {
         return service == null
                 || service.kind() != null
                 || (service.health().state() != HEALTHY && service.unhealthy().containsAll(backend.downServers()));
+    }
+
+    /** Returns whether a backend's service has no healthy instance, and a problem that sends a notification. */
+    private boolean isFailoverReported(Backend backend) {
+        ServiceEvaluator.Service service = services.get(Keys.fold(backend.service()));
+        return service == null
+                || (service.kind() != null
+                        && service.health().healthy() == 0
+                        && !service.symptoms().isEmpty());
     }
 
     /** The services and HAProxy problems that one failed or departed node explains. */

@@ -27,6 +27,7 @@ import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Symptom;
 import registry.api.HealthSummary.Timing;
 import registry.api.KvPair;
+import registry.server.state.Keys;
 
 /**
  * An HAProxy instance: its last report and its current status.
@@ -55,6 +56,9 @@ record LoadBalancer(
 
     private static final List<Advice> CHECK_LOG =
             List.of(HealthMessages.systemdAdvice("Check the log on that node", "journalctl -u registry-haproxy"));
+
+    private static final List<Advice> CHECK_SELECTION =
+            List.of(new Advice("Check on that node which instances each backend selects", "registry-haproxy status"));
 
     static final Advice CHECK_REACHABILITY = new Advice(
             "Check that the instance listens on its registered address, and that no firewall blocks HAProxy", "");
@@ -123,8 +127,8 @@ record LoadBalancer(
     }
 
     /**
-     * Returns the problems in a current report, except for the {@link #certificateProblem}. Each has its own ID and
-     * symptoms, so that one failure cannot hide another.
+     * Returns the problems in a current report, except for the {@link #certificateProblem} and the
+     * {@link #failoverProblem}. Each has its own ID and symptoms, so that one failure cannot hide another.
      *
      * @param isExplained whether another problem already covers the differences of a local backend
      */
@@ -154,6 +158,42 @@ record LoadBalancer(
                         skippedProblem(others))
                 .flatMap(Optional::stream)
                 .toList();
+    }
+
+    /**
+     * Returns the problem of the backends whose traffic goes to a backup.
+     *
+     * @param isReported whether the problem of a local backend's service already reports the failover
+     */
+    Optional<Problem> failoverProblem(Predicate<Backend> isReported) {
+        List<Backend> backends = failedOver()
+                .filter(each -> !each.isLocal() || !isReported.test(each))
+                .toList();
+        if (backends.isEmpty()) {
+            return Optional.empty();
+        }
+        String detail = HealthMessages.joinNames(backends.stream()
+                .map(each -> each.displayName() + HealthMessages.inBackend(each) + " is served by " + each.backup())
+                .toList());
+        Problem problem = problem(Kind.HAPROXY_FAILED_OVER, DEGRADED, "has failed over to a backup", detail)
+                .withAdvice(CHECK_SELECTION)
+                .withNodes(List.of(node()))
+                .withServices(backends.stream().map(Backend::service).distinct().toList())
+                .withSymptoms(backends.stream().map(this::failoverSymptom).toList());
+        return Optional.of(withTopic(problem, "failover"));
+    }
+
+    /** A backend without a generated route can be an idle step in a chain of backups, so it must have had traffic. */
+    private Stream<Backend> failedOver() {
+        return report.services().stream()
+                .filter(each -> each.hasFailedOver() && !each.awaitsReload() && (each.routed() || each.succeeding()));
+    }
+
+    /** The risk of a local service joins the notification about its failed instances. */
+    private Symptom failoverSymptom(Backend backend) {
+        return backend.isLocal()
+                ? Symptom.risk(Subject.SERVICE, Keys.fold(backend.service()), "backup:" + backend.key())
+                : symptom(backend, false);
     }
 
     private Optional<Problem> remoteProblem(Kind kind, String topic, String predicate, List<Backend> backends) {
@@ -276,7 +316,11 @@ record LoadBalancer(
 
     /** Returns the symptoms in the last report of a controller that has stopped reporting. */
     List<Symptom> lastSymptoms() {
-        return Stream.of(syncSymptoms(), remoteSymptoms(report.services()), skippedSymptoms(report.services()))
+        return Stream.of(
+                        syncSymptoms(),
+                        remoteSymptoms(report.services()),
+                        skippedSymptoms(report.services()),
+                        failedOver().map(this::failoverSymptom).toList())
                 .flatMap(List::stream)
                 .toList();
     }

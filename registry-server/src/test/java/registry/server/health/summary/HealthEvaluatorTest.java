@@ -642,6 +642,29 @@ class HealthEvaluatorTest {
     }
 
     @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            web@a=passing     | "routed":true                    | true
+            web@a=passing     | "succeeding":true                | true
+            web@a=passing     | "routed":true,"datacenter":"dc2" | true
+            web@a=maintenance | "routed":true                    | true
+            web@a=critical    | "routed":true                    | false
+            web@a=passing     | "routed":false                   | false
+            """)
+    void reportsTrafficOnBackupAsOneRisk(String instances, String fields, boolean isOwnProblem) {
+        register(instances);
+        problemAfterReport("", "{\"key\":\"near\",\"service\":\"web\",\"backup\":\"far\",%s}".formatted(fields));
+
+        List<Problem> problems = summary().problems();
+        assertThat(problems)
+                .filteredOn(each -> each.kind() == HealthSummary.Kind.HAPROXY_FAILED_OVER)
+                .hasSize(isOwnProblem ? 1 : 0)
+                .allMatch(each -> each.describe().endsWith(" in backend near is served by far"));
+        assertThat(problems.stream().flatMap(each -> each.symptoms().stream()))
+                .hasSize(fields.contains("true") ? 1 : 0)
+                .noneMatch(HealthSummary.Symptom::outage);
+    }
+
+    @ParameterizedTest
     @CsvSource({"5, risk, DEGRADED", "100, outage, DOWN"})
     void reportsFailingRequestsToAnotherDatacenter(int percent, String impact, HealthSummary.State expected) {
         register("web@a=passing");
