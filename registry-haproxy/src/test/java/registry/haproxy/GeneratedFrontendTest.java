@@ -178,4 +178,22 @@ final class GeneratedFrontendTest extends ControllerFixture {
         assertThat(httpGet(sharedFrontend, "a.example", "/.well-known/acme-challenge/1"))
                 .startsWith("HTTP/1.1 404");
     }
+
+    @ParameterizedTest
+    @CsvSource({"'paths: [/, /a]', 400", "'hosts: [x]', 200"})
+    void rejectsParentSegmentsOnlyIfFrontendRoutesByPath(String route, int status) throws Exception {
+        try (var one = new BackendServer("one")) {
+            registry.put("web", "w1", "127.0.0.1", one.port());
+            start("web: {route: {frontend: entrance, %s}}".formatted(route));
+            await().until(() -> httpGet(frontend, "x", "/a").endsWith("one"));
+
+            String parents = "/../b /.. /..?b /%2e%2E/b /.%2e/b /..%2Fb %2f..%5cb /..;x/b \\..\\b /%252e%252e%252fb";
+            for (String path : parents.split(" ")) {
+                assertThat(httpGet(frontend, "x", "/a" + path)).as(path).startsWith("HTTP/1.1 " + status);
+            }
+            for (String path : "/./b /... /..b /b.. /v1..v2 /b%2Fc /.well-known /b?next=/../c".split(" ")) {
+                assertThat(httpGet(frontend, "x", "/a" + path)).as(path).endsWith("one");
+            }
+        }
+    }
 }

@@ -174,6 +174,12 @@ final class RoutingModelTest extends ControllerFixture {
 
     private void check(String protocol, Request request, String body) {
         BackendServer backend = backends.get(body);
+        if (request.path.matches("/[^?]*(?<=/)(\\.\\.|%2e%2e)([/?].*)?")) {
+            if (backend != null) {
+                violations.add("%s %s was not rejected".formatted(protocol, request));
+            }
+            return;
+        }
         if (backend == null) {
             if (request.isValid && !(model(request).equals(NO_SERVICE) && body.equals("no route\n"))) {
                 violations.add("%s %s was not routed: %s".formatted(protocol, request, body));

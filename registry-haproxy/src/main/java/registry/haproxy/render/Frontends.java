@@ -50,6 +50,13 @@ final class Frontends {
             "!{ url_beg / } !{ url * } !{ url_reg -i '^[a-z]+://[^/?#@]+(/|$)' }",
             "!{ url_beg / } !{ url * } { req.fhdr_cnt(host) eq 0 }");
 
+    /**
+     * A {@code ..} segment, with which a request would leave its route once the instance resolves the path. Some
+     * servers also decode twice, accept a backslash as a slash, or ignore what follows a semicolon.
+     */
+    private static final String HAS_PARENT_SEGMENT =
+            "{ path_reg -i '(/|\\\\|%(25)?(2f|5c))([.]|%(25)?2e){2}($|[/;#]|\\\\|%(25)?(2f|5c|3b|3f|23|00))' }";
+
     private static final Predicate<String> SELECTS_BACKEND =
             Pattern.compile("\\s*(use|default)_backend\\s.*").asMatchPredicate();
 
@@ -170,6 +177,9 @@ final class Frontends {
                 frontend.userLines().stream().filter(SELECTS_BACKEND.negate()).toList(), rules);
         // These rules follow the user's rules, which may rewrite the host or the path.
         MALFORMED_REQUESTS.forEach(condition -> out.add("http-request deny deny_status 400 if " + condition));
+        if (routesByPath(settings)) {
+            out.add("http-request deny deny_status 400 if " + HAS_PARENT_SEGMENT);
+        }
         String lookup = ",concat(,txn.route_path,/),map_beg(" + config.mapFile(settings.key()) + ")";
         String unless = " unless { var(txn.route) -m found }";
         out.add("http-request set-var(txn.route_host) req.hdr(host),field(1,:),lower");
@@ -182,6 +192,15 @@ final class Frontends {
         if (!hasUserDefault(settings)) {
             out.add("default_backend " + Objects.requireNonNullElse(settings.defaultService(), NO_ROUTE));
         }
+    }
+
+    private boolean routesByPath(FrontendConfig frontend) {
+        return Stream.concat(
+                        config.services().stream().flatMap(service -> service.routes().stream()),
+                        config.publish().stream().map(rule -> rule.route("name")))
+                .filter(route -> route.frontend().equals(frontend.key()))
+                .flatMap(route -> route.paths().stream())
+                .anyMatch(not("/"::equals));
     }
 
     private static boolean hasUserDefault(FrontendConfig settings) {
