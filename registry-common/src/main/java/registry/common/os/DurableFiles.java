@@ -59,10 +59,21 @@ public final class DurableFiles {
 
     /** Replaces a file like {@link #replace(Path, byte[])}, with the given permissions. */
     public static void replace(Path file, byte[] content, FileAttribute<?> permissions) throws IOException {
-        DiskIo.run(() -> writeAndRename(file, content, permissions));
+        DiskIo.run(() -> writeAndRename(file, content, permissions, _ -> {}));
     }
 
-    private static void writeAndRename(Path file, byte[] content, FileAttribute<?> permissions) throws IOException {
+    /** A change to a new file, such as that of its owner. */
+    public interface Preparation {
+        void apply(Path file) throws IOException;
+    }
+
+    /** Replaces a file like {@link #replace(Path, byte[])}, and prepares the new file before readers can see it. */
+    public static void replaceAfter(Path file, byte[] content, Preparation preparation) throws IOException {
+        DiskIo.run(() -> writeAndRename(file, content, PrivateFiles.OWNER_ONLY, preparation));
+    }
+
+    private static void writeAndRename(Path file, byte[] content, FileAttribute<?> permissions, Preparation preparation)
+            throws IOException {
         Path parent = file.toAbsolutePath().getParent();
         if (parent != null) {
             createDurably(parent);
@@ -75,6 +86,7 @@ public final class DurableFiles {
             while (buffer.hasRemaining()) {
                 channel.write(buffer);
             }
+            preparation.apply(temporary);
             channel.force(true);
         } catch (IOException e) {
             // Do not leave a partial file on a full disk.

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
@@ -35,7 +36,8 @@ import registry.haproxy.runtime.WorkerApi;
  * The {@code haproxy.cfg} on disk, its validation with {@code haproxy -c}, and its backups:
  *
  * <ul>
- *   <li>{@code .orig} is the user's file from before the controller first replaced it.
+ *   <li>{@code .orig} is the first file that the controller replaced and had not generated. Later ones with other
+ *       contents are {@code .orig.1}, {@code .orig.2} and so on.
  *   <li>{@code .good} is the previous file, saved before each change that requires a reload. It is restored if the
  *       reload fails and the controller does not know the running structure.
  *   <li>{@code .edited} is the last file that was edited between two writes of one controller process.
@@ -89,7 +91,9 @@ public final class ConfigFile {
         return version.find() ? Long.parseLong(version.group(1)) : 0;
     }
 
+    /** Replaces the file, and saves first what the user has written there. */
     public void write(String text) throws IOException {
+        saveOriginal();
         if (written != null && Files.exists(path) && !text().equals(written)) {
             copyTo(withSuffix(".edited"));
             log.warn(
@@ -97,8 +101,38 @@ public final class ConfigFile {
                     path,
                     withSuffix(".edited"));
         }
-        AtomicFile.write(path, text, path);
+        writeGenerated(path, text);
         written = text;
+        if (isPrivate(text)) {
+            AtomicFile.closeToOthers(withSuffix(".good"));
+            AtomicFile.closeToOthers(withSuffix(".edited"));
+        }
+    }
+
+    private void writeGenerated(Path file, String text) throws IOException {
+        AtomicFile.write(file, text.getBytes(StandardCharsets.UTF_8), path, isPrivate(text));
+    }
+
+    private static boolean isPrivate(String text) {
+        return text.lines().limit(2).anyMatch(ConfigRenderer.PRIVATE_NOTICE::equals);
+    }
+
+    private void saveOriginal() throws IOException {
+        String current = text();
+        if (current.isEmpty() || current.startsWith(ConfigRenderer.HEADER_PREFIX)) {
+            return;
+        }
+        byte[] content = Files.readAllBytes(path);
+        Path copy = withSuffix(".orig");
+        for (int number = 1; Files.exists(copy, LinkOption.NOFOLLOW_LINKS); number++) {
+            // A symbolic link to haproxy.cfg is no copy.
+            if (Files.isRegularFile(copy, LinkOption.NOFOLLOW_LINKS) && AtomicFile.hasContent(copy, content)) {
+                return;
+            }
+            copy = withSuffix(".orig." + number);
+        }
+        AtomicFile.write(copy, content, path);
+        log.info("saved original HAProxy configuration: path={} backup={}", path, copy);
     }
 
     /**
@@ -146,7 +180,7 @@ public final class ConfigFile {
      */
     @Nullable
     String validate(String text, Path candidate) throws IOException {
-        AtomicFile.write(candidate, text, path);
+        writeGenerated(candidate, text);
         try {
             var tail = new OutputTail(MAX_OUTPUT_BYTES);
             OptionalInt exit;
@@ -285,21 +319,15 @@ public final class ConfigFile {
 
     /** Backs up the current file. Call this before replacing it with a file that HAProxy has not loaded yet. */
     public void backUp() throws IOException {
-        String current = text();
-        if (current.isEmpty()) {
-            return;
+        if (!text().isEmpty()) {
+            copyTo(withSuffix(".good"));
         }
-        Path original = withSuffix(".orig");
-        if (!current.startsWith(ConfigRenderer.HEADER_PREFIX) && !Files.exists(original)) {
-            copyTo(original);
-            log.info("saved original HAProxy configuration: path={} backup={}", path, original);
-        }
-        copyTo(withSuffix(".good"));
     }
 
     /** Restores the backup after a failed reload, so that HAProxy can still be restarted. */
     public void restoreBackup() throws IOException {
         if (Files.exists(withSuffix(".good"))) {
+            saveOriginal();
             Files.move(withSuffix(".good"), path, StandardCopyOption.ATOMIC_MOVE);
             written = null;
         }

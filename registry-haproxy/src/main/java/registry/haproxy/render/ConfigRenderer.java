@@ -39,6 +39,9 @@ public final class ConfigRenderer {
     /** The text at the start of every generated HAProxy configuration file. */
     static final String HEADER_PREFIX = "# Written by registry-haproxy";
 
+    /** The line that makes {@link ConfigFile} withhold the file from other users. It follows the header. */
+    static final String PRIVATE_NOTICE = "# Not readable by other users, like the files from which it is generated.";
+
     /**
      * The configured weight of a server that has an HAProxy {@code agent-check}. A weight that the check reports as a
      * percentage is relative to this value.
@@ -260,6 +263,9 @@ public final class ConfigRenderer {
     private String text() {
         var out = new ConfigLines();
         out.addVerbatim(HEADER_PREFIX + " from " + config.file() + ". Do not edit; changes will be overwritten.\n");
+        if (config.haproxy().generated().hasPrivateSource()) {
+            out.addVerbatim(PRIVATE_NOTICE + "\n");
+        }
         out.addVerbatim(template.withInternalSections().render(this::expand));
         frontends.renderNoRoute(out);
         // The local peer lets an old worker pass its stick tables to the new worker during a
