@@ -5,11 +5,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import registry.common.cli.Flags;
 import registry.common.os.DurableFiles;
 import registry.haproxy.catalog.CatalogWatches;
+import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.ConfigSchema;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
@@ -99,8 +99,6 @@ final class CheckCommand {
                         .noneMatch(
                                 other -> service.key().equals(other.failover().standby()))
                 && config.frontends().stream().noneMatch(each -> service.key().equals(each.defaultService()))
-                && userLines.noneMatch(
-                        Pattern.compile("_backend +[\"']?(\\S*%|" + Pattern.quote(service.key()) + "(?![\\w.-]))")
-                                .asPredicate());
+                && userLines.noneMatch(BackendSection.canSelect(service.key()));
     }
 }

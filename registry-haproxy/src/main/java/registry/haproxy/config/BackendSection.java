@@ -2,6 +2,7 @@ package registry.haproxy.config;
 
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -77,6 +78,12 @@ public record BackendSection(List<String> inherited, List<String> declared) {
 
     public boolean isHttp() {
         return last("mode").orElse("").equals("mode http");
+    }
+
+    /** Returns a test for the {@code use_backend} and {@code default_backend} lines that can select a backend. */
+    public static Predicate<String> canSelect(String backend) {
+        return Pattern.compile("_backend +[\"']?(\\S*%|" + Pattern.quote(backend) + "(?![\\w.-]))")
+                .asPredicate();
     }
 
     /** Returns whether a cookie or a stick table ties clients to servers. */

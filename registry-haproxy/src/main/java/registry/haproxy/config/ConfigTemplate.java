@@ -159,6 +159,15 @@ public record ConfigTemplate(String text) {
      * section itself.
      */
     public static Map<String, String> settings(String text) {
+        return settings(text, "backend|listen");
+    }
+
+    /** Returns the {@link #settings} of each {@code frontend} and {@code listen} section. */
+    public static Map<String, String> frontendSettings(String text) {
+        return settings(text, "frontend|listen");
+    }
+
+    private static Map<String, String> settings(String text, String kinds) {
         Map<String, String> settings = new HashMap<>();
         Map<String, String> namedDefaults = new HashMap<>();
         String lastDefaults = "";
@@ -174,7 +183,7 @@ public record ConfigTemplate(String text) {
             if (isDefaults) {
                 lastDefaults = effective;
                 namedDefaults.put(words.size() > 1 ? words.get(1) : "", effective);
-            } else if (words.size() > 1 && words.getFirst().matches("backend|listen")) {
+            } else if (words.size() > 1 && words.getFirst().matches(kinds)) {
                 settings.put(words.get(1), effective);
             }
         }
@@ -206,7 +215,7 @@ public record ConfigTemplate(String text) {
     public ConfigTemplate withServices(Collection<String> services) {
         Set<String> placed = serviceDirectives().keySet();
         var extended = new StringBuilder(text);
-        if (directives().noneMatch(line -> line.directive() == Directive.FRONTENDS)) {
+        if (!has(Directive.FRONTENDS)) {
             extended.append("\n@frontends");
         }
         services.stream()
@@ -247,6 +256,10 @@ public record ConfigTemplate(String text) {
         Map<String, Directive> directives = new TreeMap<>();
         directives().filter(line -> line.key() != null).forEach(line -> directives.put(line.key(), line.directive()));
         return directives;
+    }
+
+    public boolean has(Directive directive) {
+        return directives().anyMatch(line -> line.directive() == directive);
     }
 
     private Stream<DirectiveLine> directives() {

@@ -85,6 +85,9 @@ public final class ConfigRenderer {
 
     private final Map<String, CheckPolicy> checks = new HashMap<>();
 
+    /** The keys of the services that get the lines of {@link QuietConnections}. */
+    private final Set<String> quiet = new HashSet<>();
+
     private Map<String, Integer> cachedSlots = Map.of();
     private @Nullable Structure cached;
 
@@ -107,7 +110,11 @@ public final class ConfigRenderer {
                 .withServices(services.keySet());
         this.otherFiles = ConfigFile.readOtherFiles(config.haproxy());
         this.global = new GlobalSection(config.haproxy(), template, otherFiles);
-        Map<String, String> settings = ConfigTemplate.settings(otherFiles + template.render(this::userLines));
+        String userText = otherFiles + template.render(this::userLines);
+        Map<String, String> settings = ConfigTemplate.settings(userText);
+        String frontendDefaults = settings.getOrDefault(FRONTENDS, "");
+        var quietConnections = new QuietConnections(
+                config, template.has(Directive.DEFAULTS), frontendSections(userText, frontendDefaults));
         Map<String, Directive> directives = template.serviceDirectives();
         Set<String> generated = new HashSet<>();
         services.forEach((key, service) -> {
@@ -115,6 +122,9 @@ public final class ConfigRenderer {
             boolean isGenerated = directives.get(key) == Directive.BACKEND;
             sections.put(key, section);
             checks.put(key, CheckPolicy.of(service, section, isGenerated));
+            if (quietConnections.appliesTo(service, section)) {
+                quiet.add(key);
+            }
             // The two directives are mode and balance. "balance hash" takes any expression.
             if (isGenerated
                     && section.isHttp()
@@ -125,8 +135,17 @@ public final class ConfigRenderer {
             }
         });
         this.backups = new BackupLinks(config, global, this::section, this::check);
-        this.frontends =
-                new Frontends(config, global, settings.getOrDefault(FRONTENDS, ""), generated, backups.frontendLimit());
+        this.frontends = new Frontends(config, global, frontendDefaults, generated, quiet, backups.frontendLimit());
+    }
+
+    /** Returns the user's settings for their own frontends and for those of the services. */
+    private Stream<BackendSection> frontendSections(String userText, String defaults) {
+        Stream<String> dedicated = config.services().stream()
+                .filter(service -> !service.listener().bind().isEmpty())
+                .map(service -> defaults + String.join("\n", service.listener().lines()) + "\ndefault_backend "
+                        + service.key());
+        return Stream.concat(ConfigTemplate.frontendSettings(userText).values().stream(), dedicated)
+                .map(BackendSection::of);
     }
 
     /** Returns the lines that the user's settings contribute at a template directive. */
@@ -286,7 +305,7 @@ public final class ConfigRenderer {
             case ISOLATED, INTERNAL -> backups.renderSections(out, directive == Directive.ISOLATED);
             case BACKEND -> backend(out, service(key));
             case SERVERS -> {
-                out.addAll(check(service(key)).directives());
+                settings(out, service(key));
                 servers(out, service(key));
                 backups.renderLink(out, service(key));
             }
@@ -321,7 +340,7 @@ public final class ConfigRenderer {
         if (frontends.usesGlobalLog(section(service))) {
             out.add("log global");
         }
-        out.addAll(check(service).directives());
+        settings(out, service);
         // HAProxy prefers the first backup server. The link precedes those in the user's lines, but not the reserve.
         if (!hasReserve(service)) {
             backups.renderLink(out, service);
@@ -379,6 +398,14 @@ public final class ConfigRenderer {
         return word.find() && word.group(1).equals("unless")
                 ? word.replaceFirst("$0 " + acl + " ||")
                 : word.replaceAll("$0 !" + acl);
+    }
+
+    /** Writes the settings that a backend gets even if the user has written its section. */
+    private void settings(ConfigLines out, ServiceConfig service) {
+        out.addAll(check(service).directives());
+        if (quiet.contains(service.key())) {
+            QuietConnections.renderBackend(out, section(service));
+        }
     }
 
     private void servers(ConfigLines out, ServiceConfig service) {

@@ -78,6 +78,7 @@ final class Frontends {
     private final GlobalSection global;
     private final String defaults;
     private final Set<String> generatedBackends;
+    private final Set<String> quietBackends;
     private final @Nullable Integer maxConnections;
     private final Map<FrontendConfig, Frontend> shared = new LinkedHashMap<>();
     private final Map<String, Frontend> dedicated = new LinkedHashMap<>();
@@ -87,6 +88,7 @@ final class Frontends {
      *
      * @param defaults the user's lines that the frontends inherit, followed by a section header
      * @param generatedBackends the keys of the HTTP backends in which every line is generated
+     * @param quietBackends the keys of the backends that have the lines of {@link QuietConnections}
      * @param maxConnections the {@code maxconn} of a frontend for which the user has set none, or null
      */
     Frontends(
@@ -94,11 +96,13 @@ final class Frontends {
             GlobalSection global,
             String defaults,
             Set<String> generatedBackends,
+            Set<String> quietBackends,
             @Nullable Integer maxConnections) {
         this.config = config;
         this.global = global;
         this.defaults = defaults;
         this.generatedBackends = generatedBackends;
+        this.quietBackends = quietBackends;
         this.maxConnections = maxConnections;
         for (FrontendConfig each : config.frontends()) {
             if (!each.bind().isEmpty()) {
@@ -157,6 +161,9 @@ final class Frontends {
         shared.forEach((settings, frontend) -> renderShared(out, settings, frontend));
         dedicated.forEach((key, frontend) -> {
             header(out, frontend);
+            if (quietBackends.contains(key)) {
+                QuietConnections.renderFrontend(out, section(frontend.userLines()));
+            }
             out.addWithRules(frontend.userLines(), rules(frontend));
             out.add("default_backend " + key);
         });
