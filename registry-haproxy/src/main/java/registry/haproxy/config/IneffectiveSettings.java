@@ -165,6 +165,7 @@ final class IneffectiveSettings {
         checkWeights(service, BackendSection.of(lines));
         checkHealthCheck(service.child("check"));
         checkVerification(service.child("server_tls"));
+        checkServerName(service, BackendSection.of(lines));
         if (service.values().path("single_writer").asBoolean()) {
             checkSingleWriter(service);
         }
@@ -228,6 +229,22 @@ final class IneffectiveSettings {
     private void checkVerification(Section tls) {
         if (tls.text("verify").equals("none")) {
             reject(tls, "\"verify: none\" disables certificate verification", "ca");
+        }
+    }
+
+    /** Anyone can get a certificate from one of the system's CAs, so verification without a name has no effect. */
+    private void checkServerName(Section service, BackendSection section) {
+        Section tls = service.child("server_tls");
+        boolean usesSystemCas = tls.values().isObject()
+                && !tls.text("verify").equals("none")
+                && (!tls.has("ca") || tls.text("ca").equals("@system-ca"));
+        if (usesSystemCas
+                && !tls.has("name")
+                && !section.serverOptions(service.text("server_options")).contains(" verifyhost ")) {
+            document.addError(
+                    tls.child("name").path(),
+                    "missing: with the system's CAs, any public certificate would be accepted; set the name in the "
+                            + "instances' certificates, or set \"ca\" to your own CA");
         }
     }
 

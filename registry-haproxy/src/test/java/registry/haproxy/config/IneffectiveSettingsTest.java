@@ -89,10 +89,24 @@ class IneffectiveSettingsTest {
                 "split: [{tags: a, percent: 1}], balance: source, backend: hash-type consistent",
                 "split: [{tags: a, percent: 1}], balance: random",
                 "server_tls: {verify: none, name: sni.example}",
+                "server_tls: {verify: none}",
+                "server_tls: {ca: ca.pem}",
+                "server_tls: {name: shop.example}",
+                "server_tls: {}, server_options: verifyhost shop.example",
                 "weights: equal, server_options: no-agent-check",
                 "weights: equal, server_options: no-agent-check, backend: default-server agent-check"
             })
     void acceptsCombinationThatHasAnEffect(String keys) {
         assertThatCode(() -> parseService(keys)).doesNotThrowAnyException();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"{}", "{ca: '@system-ca'}", "{verify: required, certificate: c.pem}"})
+    void rejectsSystemCasWithoutName(String tls) {
+        assertThatThrownBy(() -> parseService("server_tls: " + tls))
+                .hasMessageContaining("in.yaml:1: services.w.server_tls.name: missing: ");
+        assertThatThrownBy(() -> parse("frontends: {f: {bind: ':1'}}, "
+                        + "publish: [{tag: t, frontend: f, host: '{name}.a', server_tls: %s}]".formatted(tls)))
+                .hasMessageContaining("publish[0].server_tls.name: missing: ");
     }
 }
