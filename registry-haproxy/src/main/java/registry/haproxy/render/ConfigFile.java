@@ -1,5 +1,7 @@
 package registry.haproxy.render;
 
+import static java.util.function.Predicate.not;
+
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
@@ -50,6 +52,7 @@ public final class ConfigFile {
     private static final Duration VALIDATION_TIMEOUT = Duration.ofSeconds(20);
     private static final int MAX_OUTPUT_BYTES = 1 << 20;
     private static final Pattern PREFIX = Pattern.compile("\\[[A-Z]+] .*?\\(\\d+\\) : (config : )?(parsing )?");
+    private static final Pattern DEFAULT_PATH = Pattern.compile("(?m)^\\h*default-path\\h+(\\w+).*");
     private static final Pattern VERSION = Pattern.compile("set-var proc\\.cfgver int\\((\\d+)\\)");
 
     private final HaproxyConfig haproxy;
@@ -165,10 +168,37 @@ public final class ConfigFile {
             // This also covers the literal paths of route maps in a template.
             String text =
                     structure.render(SlotLayout.EMPTY, state).replace(dataDir + "/routes-", directory + "/routes-");
-            return validate(text, candidate.apply(directory));
+            Path file = candidate.apply(directory);
+            return validate(file.startsWith(directory) ? withOriginalDefaultPath(text) : text, file);
         } finally {
             DurableFiles.deleteTree(directory);
         }
+    }
+
+    /**
+     * Adapts a configuration to another directory. With {@code default-path config} or {@code parent}, HAProxy resolves
+     * relative paths from the location of each file, and the directive stays in effect for the files that follow.
+     */
+    private String withOriginalDefaultPath(String text) throws IOException {
+        String earlier =
+                read(configFiles().stream().takeWhile(not(path::equals)).toList());
+        String complete = lastDefaultPath(earlier) + text;
+        String adapted = DEFAULT_PATH.matcher(complete).replaceAll(line -> switch (line.group(1)) {
+            case "config" -> Matcher.quoteReplacement("default-path origin '" + path.getParent() + "'");
+            case "parent" -> Matcher.quoteReplacement("default-path origin '" + path.getParent() + "/..'");
+            default -> "$0";
+        });
+        return adapted.equals(complete) ? text : adapted + lastDefaultPath(complete);
+    }
+
+    /** Returns a global section with the last {@code default-path} of a text, or an empty string if it has none. */
+    private static String lastDefaultPath(String text) {
+        return DEFAULT_PATH
+                .matcher(text)
+                .results()
+                .reduce((_, later) -> later)
+                .map(line -> "global\n" + line.group() + "\n")
+                .orElse("");
     }
 
     /**
@@ -225,16 +255,25 @@ public final class ConfigFile {
 
     /** Returns the concatenated contents of the other configuration files that HAProxy loads. */
     static String readOtherFiles(HaproxyConfig haproxy) {
-        var text = new StringBuilder();
         try {
-            for (Path file : new ConfigFile(haproxy).configFiles()) {
-                if (!file.equals(haproxy.installation().config()) && Files.exists(file)) {
-                    text.append(new String(Files.readAllBytes(file), StandardCharsets.UTF_8))
-                            .append('\n');
-                }
-            }
+            return read(new ConfigFile(haproxy)
+                    .configFiles().stream()
+                            .filter(not(haproxy.installation().config()::equals))
+                            .toList());
         } catch (IOException e) {
             log.warn("failed to read the configuration files in haproxy.files: error=\"{}\"", DurableFiles.explain(e));
+            return "";
+        }
+    }
+
+    /** Returns the concatenated contents of those files that are readable. HAProxy reports the others. */
+    private static String read(List<Path> files) throws IOException {
+        var text = new StringBuilder();
+        for (Path file : files) {
+            if (Files.isReadable(file)) {
+                text.append(new String(Files.readAllBytes(file), StandardCharsets.UTF_8))
+                        .append('\n');
+            }
         }
         return text.toString();
     }

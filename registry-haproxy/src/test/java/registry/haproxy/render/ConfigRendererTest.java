@@ -503,6 +503,30 @@ class ConfigRendererTest {
                 .doesNotContain(".check");
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "'', default-path config, page, later-page",
+        "'', default-path parent, own/page, later/later-page",
+        "default-path config, '', page, later-page"
+    })
+    void validatesRelativePathsFromTheDirectoryOfEachFile(String earlier, String own, String page, String laterPage)
+            throws IOException {
+        String rule = "http-request return content-type text/plain file ";
+        Files.writeString(directory.resolve("earlier.cfg"), "global\n" + earlier + "\n");
+        Files.writeString(Files.createDirectory(directory.resolve("own")).resolve("page"), "x");
+        Files.writeString(Files.createDirectory(directory.resolve("later")).resolve("later-page"), "x");
+        Files.writeString(directory.resolve("later/a.cfg"), "backend later\nmode http\n" + rule + laterPage + "\n");
+        ControllerConfig config =
+                ConfigReader.parse(directory.resolve("in.yaml"), """
+                haproxy: {config: own/a.cfg, files: [earlier.cfg, own, later], binary: "%s", global: [%s]}
+                services: {web: {bind: ':80', backend: [%s]}}
+                """.formatted(RealHaproxy.binary(), own, rule + page));
+
+        assertThat(ConfigFile.validationError(config)).isNull();
+        Files.delete(directory.resolve("own/page"));
+        assertThat(ConfigFile.validationError(config)).contains(rule + page);
+    }
+
     /** Otherwise, a change to a CA file with such a path is not detected. */
     @Test
     void readsOtherFilesAsUtf8AndToleratesInvalidBytes() throws IOException {
