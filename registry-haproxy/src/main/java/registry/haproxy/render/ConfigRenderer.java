@@ -289,7 +289,7 @@ public final class ConfigRenderer {
         frontends.renderNoRoute(out);
         // The local peer lets an old worker pass its stick tables to the new worker during a
         // reload. In a chroot, the old worker could not reach the peer's socket.
-        return global.isSet("chroot")
+        return global.isJailed()
                 ? out.toString()
                 : StickTables.addLocalPeer(
                         out.toString(), global.internalBind(StickTables.PEERS + ":"), isAtLeast("3.1"));

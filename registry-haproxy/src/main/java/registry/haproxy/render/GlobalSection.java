@@ -121,7 +121,7 @@ final class GlobalSection {
 
     /** Returns the address of an internal socket, as a worker sees it. */
     String socketAddress(String name) {
-        return "unix@" + (isSet("chroot") ? "" : socketDirectory()) + socketFile(name);
+        return "unix@" + (isJailed() ? "" : socketDirectory()) + socketFile(name);
     }
 
     /** Implements {@link ConfigRenderer#sockets} for the rendered {@code text}. */
@@ -137,9 +137,19 @@ final class GlobalSection {
     }
 
     private String socketDirectory() {
+        return jail().orElse(String.valueOf(haproxy.installation().socket().getParent()));
+    }
+
+    /** Returns whether the workers see only a part of the file system. */
+    boolean isJailed() {
+        return jail().isPresent();
+    }
+
+    /** Returns the directory of {@code chroot}. HAProxy 3.4 suggests {@code chroot /} to say that there is none. */
+    private Optional<String> jail() {
         return last("chroot")
                 .map(line -> line.substring("chroot".length()).strip())
-                .orElse(String.valueOf(haproxy.installation().socket().getParent()));
+                .filter(directory -> !directory.matches("[\"']?/+[\"']?"));
     }
 
     // Abstract sockets are not used, because they make HAProxy 2.6 exit when a reload fails.

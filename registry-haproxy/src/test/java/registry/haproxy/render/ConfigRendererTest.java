@@ -413,6 +413,18 @@ class ConfigRendererTest {
         assertThat(text.contains(" weight 100 ")).isEqualTo(hasAgent);
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"chroot /", "chroot \"/\""})
+    void treatsRootDirectoryAsNoChroot(String line) {
+        String text = "haproxy: {global: ['%s']}\nservices: {web: {backend: [stick-table type ip size 1k], backup: b}}";
+        var with = new ConfigRenderer(ConfigReader.parse(directory.resolve("in.yaml"), text.formatted(line)));
+        var without = new ConfigRenderer(ConfigReader.parse(directory.resolve("in.yaml"), text.formatted("quiet")));
+
+        assertThat(Rendering.render(with, 1, Map.of()).replace(line, "quiet"))
+                .contains("peers " + StickTables.PEERS)
+                .isEqualTo(Rendering.render(without, 1, Map.of()));
+    }
+
     /** A long-lived connection must not keep an old worker running forever. */
     @Test
     void limitsLifetimeOfOldWorkersByDefault() {
