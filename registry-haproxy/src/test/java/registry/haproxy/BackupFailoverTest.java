@@ -159,9 +159,11 @@ final class BackupFailoverTest extends ControllerFixture {
         }
     }
 
-    @Test
-    void losesNoRequestToBackupAtReloads() throws Exception {
-        start(main("backup: spare") + "spare: {}");
+    @ParameterizedTest
+    @ValueSource(strings = {"", "unix-bind prefix DIRECTORY/own-"})
+    void losesNoRequestToBackupAtReloads(String global) throws Exception {
+        String line = global.replace("DIRECTORY", directory.toString());
+        start(configWith("global: [%s]".formatted(line), main("backup: spare") + "spare: {}"));
         awaitResponse("spare");
         await().until(() -> file().contains(":" + spare.port()));
 

@@ -27,6 +27,7 @@ import registry.haproxy.config.ControllerConfig.CheckType;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 import registry.haproxy.config.ControllerConfig.Mode;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.InvalidConfigException;
 import registry.haproxy.render.Structure.Backend;
 import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.Slot;
@@ -234,9 +235,19 @@ public final class ConfigRenderer {
         return cached;
     }
 
-    /** Returns the sockets that generated lines bind in the directory of {@code haproxy.socket}. */
+    /**
+     * Returns the sockets that generated lines bind in the directory of {@code haproxy.socket}.
+     *
+     * @throws InvalidConfigException if HAProxy could not connect to its internal sockets
+     */
     public List<Path> sockets() {
-        return global.sockets(text());
+        String text = text();
+        if (global.bindsOutsideJail(text)) {
+            throw new InvalidConfigException(config.file()
+                    + ": HAProxy cannot reach its internal sockets: \"unix-bind prefix\" is outside the \"chroot\""
+                    + " directory; remove the prefix, or set it to a path in that directory");
+        }
+        return global.sockets(text);
     }
 
     /** Returns the settings of a service's backend. */

@@ -111,7 +111,8 @@ final class GlobalSection {
     /** Returns the {@code bind} line of the internal socket with the given name. */
     String internalBind(String name) {
         String owner = last("(user|uid)").map(line -> " " + line).orElse("");
-        return "bind " + socketDirectory() + socketFile(name) + " mode 600" + owner;
+        String start = bindPrefix().isPresent() ? "unix@" : socketDirectory() + "/";
+        return "bind " + start + socketFile(name) + " mode 600" + owner;
     }
 
     /** Returns the address and options with which a server connects to an internal socket. */
@@ -121,7 +122,28 @@ final class GlobalSection {
 
     /** Returns the address of an internal socket, as a worker sees it. */
     String socketAddress(String name) {
-        return "unix@" + (isJailed() ? "" : socketDirectory()) + socketFile(name);
+        String start = bindPrefix().orElse(socketDirectory() + "/");
+        return "unix@" + insideJail(start).orElse(start) + socketFile(name);
+    }
+
+    /** Returns the text that HAProxy prepends to the path of every {@code bind} line, but not to that of a server. */
+    private Optional<String> bindPrefix() {
+        return last("unix-bind( .*)? prefix \\S+").map(line -> line.replaceFirst(".* prefix (\\S+).*", "$1"));
+    }
+
+    /** Returns a path as a jailed worker sees it, or empty if there is no jail or the path is outside it. */
+    private Optional<String> insideJail(String path) {
+        String unquoted = path.replaceAll("[\"']", "");
+        return jail().map(directory -> directory.replaceAll("[\"']", "").replaceFirst("/*$", "/"))
+                .filter(directory -> unquoted.startsWith(directory))
+                .map(directory -> unquoted.substring(directory.length() - 1));
+    }
+
+    /** Returns whether the rendered {@code text} has an internal socket that the workers cannot reach. */
+    boolean bindsOutsideJail(String text) {
+        return isJailed()
+                && text.contains("bind unix@registry-")
+                && bindPrefix().flatMap(this::insideJail).isEmpty();
     }
 
     /** Implements {@link ConfigRenderer#sockets} for the rendered {@code text}. */
@@ -157,6 +179,6 @@ final class GlobalSection {
         String identity =
                 haproxy.installation().config() + " " + haproxy.installation().socket() + " " + name;
         byte[] hash = Sha256.newDigest().digest(identity.getBytes(StandardCharsets.UTF_8));
-        return "/registry-" + Base64.getUrlEncoder().encodeToString(hash).substring(0, SOCKET_HASH_LENGTH);
+        return "registry-" + Base64.getUrlEncoder().encodeToString(hash).substring(0, SOCKET_HASH_LENGTH);
     }
 }

@@ -1,6 +1,7 @@
 package registry.haproxy.render;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
@@ -423,6 +424,29 @@ class ConfigRendererTest {
         assertThat(Rendering.render(with, 1, Map.of()).replace(line, "quiet"))
                 .contains("peers " + StickTables.PEERS)
                 .isEqualTo(Rendering.render(without, 1, Map.of()));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "chroot /jail,  quiet,                               /jail/,  /",
+        "chroot /jail/, unix-bind prefix /jail/,             unix@,   /",
+        "chroot /jail,  unix-bind mode 660 prefix /jail/a/b, unix@,   /a/b",
+        "quiet,         unix-bind prefix /run/a/,            unix@,   /run/a/"
+    })
+    void connectsToInternalSocketWhereHaproxyBindsIt(String chroot, String prefix, String bound, String connected) {
+        assertThat(global(chroot + ", " + prefix))
+                .contains("bind " + bound + "registry-", "forward:web:in unix@" + connected + "registry-");
+    }
+
+    @Test
+    void rejectsBindPrefixOutsideChrootOnlyIfThereAreInternalSockets() {
+        String text = "haproxy: {global: [chroot /jail, unix-bind prefix /jail2/]}\nservices: {w: {bind: ':80', %s}}";
+        Path file = directory.resolve("in.yaml");
+
+        assertThat(new ConfigRenderer(ConfigReader.parse(file, text.formatted("mode: tcp"))).sockets())
+                .hasSize(1);
+        assertThatThrownBy(new ConfigRenderer(ConfigReader.parse(file, text.formatted("mode: http")))::sockets)
+                .hasMessageContaining("unix-bind prefix");
     }
 
     /** A long-lived connection must not keep an old worker running forever. */
