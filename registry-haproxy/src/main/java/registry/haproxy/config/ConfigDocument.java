@@ -13,7 +13,9 @@ import com.fasterxml.jackson.dataformat.yaml.YAMLParser;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
@@ -27,6 +29,9 @@ final class ConfigDocument {
     private final String text;
     private final JsonFactory factory;
     private final List<String> errors = new ArrayList<>();
+
+    /** The first line of each value, by path. It is read at the first error. */
+    private @Nullable Map<String, Integer> lines;
 
     ConfigDocument(Path file, String text) {
         this.file = file;
@@ -86,22 +91,27 @@ final class ConfigDocument {
      * section.
      */
     private int lineNumber(String path) {
-        int line = 1;
-        String innermost = "";
+        if (lines == null) {
+            lines = readLineNumbers();
+        }
+        String section = path;
+        while (!section.isEmpty() && !lines.containsKey(section)) {
+            section = section.substring(0, Math.max(0, Math.max(section.lastIndexOf('.'), section.lastIndexOf('['))));
+        }
+        return section.isEmpty() ? 1 : lines.getOrDefault(section, 1);
+    }
+
+    private Map<String, Integer> readLineNumbers() {
+        Map<String, Integer> found = new HashMap<>();
         try (JsonParser in = factory.createParser(text)) {
             while (in.nextToken() != null) {
-                String current = path(in.getParsingContext());
-                boolean isPrefix =
-                        path.equals(current) || path.startsWith(current + ".") || path.startsWith(current + "[");
-                if (isPrefix && current.length() > innermost.length()) {
-                    innermost = current;
-                    line = in.currentTokenLocation().getLineNr();
-                }
+                found.putIfAbsent(
+                        path(in.getParsingContext()), in.currentTokenLocation().getLineNr());
             }
         } catch (IOException e) {
-            // Ignore the syntax error, which read() reports. Return the closest line that was found before the error.
+            // Ignore the syntax error, which read() reports. Keep the lines that were found before the error.
         }
-        return line;
+        return found;
     }
 
     private static String path(@Nullable JsonStreamContext context) {
