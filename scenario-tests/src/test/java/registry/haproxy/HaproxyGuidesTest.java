@@ -151,6 +151,28 @@ final class HaproxyGuidesTest extends ControllerFixture {
     }
 
     @Test
+    void showsMaintenancePageToEveryoneButTheTestersWithoutAnAlarm() throws Exception {
+        Files.writeString(directory.resolve("maintenance.html"), "back soon");
+        Recipe recipe = Recipe.of("haproxy-recipes.md", Recipe.MAINTENANCE_PAGE).getFirst();
+        try (var web = new BackendServer("web")) {
+            registry.put("web", "w", "127.0.0.1", web.port());
+            int port = serve(new Recipe(recipe.title(), recipe.yaml().replace("10.0.8.0/24", "127.0.0.2"), ""));
+            await().until(() ->
+                    curl("--interface", "127.0.0.2", "http://127.0.0.1:" + port).equals("web 200"));
+
+            assertThat(httpGet(port, "x", "/"))
+                    .startsWith("HTTP/1.1 503")
+                    .contains("retry-after: 600")
+                    .endsWith("back soon");
+            assertQuiet();
+
+            String plain = "web: {bind: '127.0.0.1:%d'}".formatted(port);
+            controller.updateConfig(followed.with(config(plain).services(), List.of()));
+            await().until(() -> httpGet(port, "x", "/").endsWith("web"));
+        }
+    }
+
+    @Test
     void proxyProtocolCarriesTheClientAddressToTheInstance() throws Exception {
         startInstance("mail", "accept-proxy", "%[src]");
         String url = "http://127.0.0.1:"

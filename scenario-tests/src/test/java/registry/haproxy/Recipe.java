@@ -38,6 +38,7 @@ record Recipe(String title, String yaml, String template) {
     static final String PROXY_PROTOCOL = "Use the PROXY protocol";
     static final String GRPC = "Load balance gRPC";
     static final String ERROR_PAGE = "Serve a custom 503 error page or a static file";
+    static final String MAINTENANCE_PAGE = "Show a maintenance page";
     static final String REDIS = "Check the role of a Redis instance";
     static final String AGENT_HTTPS = "Connect registry-haproxy to the agent over HTTPS";
 
@@ -52,6 +53,7 @@ record Recipe(String title, String yaml, String template) {
             PROXY_PROTOCOL, 1,
             GRPC, 1,
             ERROR_PAGE, 1,
+            MAINTENANCE_PAGE, 1,
             REDIS, 1,
             AGENT_HTTPS, 1);
 
