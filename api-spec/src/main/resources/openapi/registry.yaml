@@ -4620,7 +4620,7 @@ components:
         ID: {type: string, description: 'An opaque ID that is unique in the summary. It stays the same while the problem lasts, even if the kind or the state changes.'}
         Kind:
           type: string
-          enum: [no_leader, server_unavailable, server_waiting, repeated_elections, foreign_servers, foreign_clients, certificate_expiry, acl_replication, acl_mismatch, heap_usage, checks_failing, requests_failing, instances_unreachable, no_instances, registration_failed, node_unreachable, node_left, node_maintenance, node_check, agent_warning, haproxy_stopped, haproxy_not_reporting, haproxy_error, haproxy_no_instance, haproxy_certificate, haproxy_check_failing, haproxy_out_of_sync]
+          enum: [no_leader, server_unavailable, server_waiting, repeated_elections, foreign_servers, foreign_clients, certificate_expiry, acl_replication, acl_mismatch, heap_usage, checks_failing, requests_failing, instances_unreachable, no_instances, registration_failed, node_unreachable, node_left, node_maintenance, node_check, agent_warning, haproxy_stopped, haproxy_not_reporting, haproxy_error, haproxy_no_instance, haproxy_failed_over, haproxy_certificate, haproxy_check_failing, haproxy_out_of_sync]
           description: Kind of the problem. Later versions may add kinds, so display an unknown one by its state and title.
         Subject:
           type: string
