@@ -87,6 +87,9 @@ final class StatusCommand {
                     server.state().jsonValue(),
                     server.weight());
         }
+        if (backend.hasFailedOver()) {
+            printLine("  failed over to backup: %s", backend.backup());
+        }
         if (backend.error() != null) {
             printLine("  query error: %s", backend.error());
         }
