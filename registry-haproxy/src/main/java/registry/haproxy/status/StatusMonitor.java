@@ -51,6 +51,7 @@ public final class StatusMonitor implements AutoCloseable {
 
     private @Nullable ConfigRenderer certificatesCheckedFor;
     private long certificatesCheckedAt;
+    private long expiryCheckedForPid;
     private boolean isReportSaved;
 
     public StatusMonitor(
@@ -164,16 +165,23 @@ public final class StatusMonitor implements AutoCloseable {
                                 .anyMatch(slot -> slot.isInService() && slot.health() == Health.FAILED));
     }
 
-    /** Checks the certificates once a minute, and after each configuration change. */
+    /** Checks the certificates once a minute, and after each configuration change or reload. */
     private void checkCertificates(PassResult pass, Session session, long now) throws IOException {
         Structure target = pass.target();
         boolean isDue = pass.renderer() != certificatesCheckedFor
                 || now - certificatesCheckedAt >= CERTIFICATE_CHECK_INTERVAL.toNanos();
-        if (!isDue || target == null || isLoading) {
+        if (target == null || isLoading) {
             return;
         }
-        board.setExpiringCertificates(
-                Certificates.expiringBefore(clock.now().plus(CERTIFICATE_WARNING_PERIOD), session));
+        long pid = Objects.requireNonNull(pass.worker()).pid();
+        if (isDue || pid != expiryCheckedForPid) {
+            board.setExpiringCertificates(
+                    Certificates.expiringBefore(clock.now().plus(CERTIFICATE_WARNING_PERIOD), session));
+            expiryCheckedForPid = pid;
+        }
+        if (!isDue) {
+            return;
+        }
         var config = new StringBuilder(pass.renderer().otherFiles()).append(target.text());
         target.backends().values().forEach(backend -> config.append(backend.options()));
         if (Certificates.haveChanged(config.toString(), session, clock.now())) {
