@@ -2,9 +2,7 @@ package registry.haproxy;
 
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Stream;
 import registry.common.cli.Flags;
 import registry.common.os.DurableFiles;
@@ -15,7 +13,6 @@ import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.PublishRule;
 import registry.haproxy.reconcile.PublishedServices;
-import registry.haproxy.reconcile.PublishedServices.Match;
 import registry.haproxy.render.ConfigFile;
 import registry.haproxy.render.ConfigRenderer;
 
@@ -33,12 +30,7 @@ final class CheckCommand {
         }
         Path file = HaproxyMain.configFile(flags);
         ControllerConfig baseConfig = HaproxyMain.readConfig(flags);
-        // Add a dummy service for each publish rule, so that the rule is validated even if no service matches it yet.
-        List<Match> dummyServices = new ArrayList<>();
-        for (PublishRule rule : baseConfig.publish()) {
-            dummyServices.add(new Match(rule.name(), "check-" + dummyServices.size()));
-        }
-        ControllerConfig config = PublishedServices.withPublished(baseConfig, dummyServices, Map.of());
+        ControllerConfig config = PublishedServices.withExamples(baseConfig);
         SocketPaths.validateGenerated(config);
         String problem = ConfigFile.validationError(config);
         if (problem != null) {
