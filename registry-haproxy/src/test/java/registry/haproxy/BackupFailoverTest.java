@@ -77,6 +77,18 @@ final class BackupFailoverTest extends ControllerFixture {
     }
 
     @Test
+    void prefersBackupToOwnBackupServerInSplitService() throws Exception {
+        try (var sorry = new BackendServer("sorry")) {
+            String split = "split: [{tags: [green], percent: 0}]";
+            start(main("%s, backup: spare, backend: ['server sorry 127.0.0.1:%d backup']".formatted(split, sorry.port())) + "spare: {}");
+            awaitResponse("spare");
+
+            spare.kill();
+            awaitResponse("sorry");
+        }
+    }
+
+    @Test
     void showsErrorPageAndFailsMonitorWhileBackupOnlyDrains() throws Exception {
         String page = "backend: [http-error status 503 content-type text/plain string later]";
         start(main("backup: spare, %s, %s".formatted(page, MONITOR)) + "spare: {drain: 1h}");

@@ -96,6 +96,12 @@ public record BackendSection(List<String> inherited, List<String> declared) {
         return declared.stream().anyMatch(BACKUP.asMatchPredicate());
     }
 
+    /** Returns whether a line declares a backup server. */
+    public static boolean isBackupServer(String line) {
+        String normalized = normalize(line);
+        return normalized.startsWith("server") && BACKUP.matcher(normalized).matches();
+    }
+
     /** Returns the {@code default-server} options that precede the generated servers, each preceded by a space. */
     public String defaultServerOptions() {
         return Stream.concat(inherited.stream(), declared.stream().takeWhile(line -> !startsWith(line, SERVERS)))

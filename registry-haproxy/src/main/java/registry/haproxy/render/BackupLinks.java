@@ -184,7 +184,7 @@ final class BackupLinks {
             return;
         }
         ServiceConfig backup = backupOf(service);
-        out.add("server " + service.failover().backup() + " " + global.internalAddress(backup.key())
+        String line = "server " + service.failover().backup() + " " + global.internalAddress(backup.key())
                 + " track " + probeBackend(service).section + "/" + backup.key()
                 // The checks and limits of default-server are meant for one instance.
                 + " no-check no-agent-check maxconn 0 minconn 0 maxqueue 0 slowstart 0"
@@ -192,7 +192,13 @@ final class BackupLinks {
                 + " pool-max-conn 0"
                 // A client that stuck to the link would not return to the instances.
                 + " non-stick backup id " + ConfigRenderer.BACKUP_ID
-                + protocol(service, backup));
+                + protocol(service, backup);
+        if (CheckPolicy.hasOption(sections.apply(service).defaultServerOptions(), "init-state")) {
+            // HAProxy 3.4 rejects an inherited init-state beside track. "none" alone would not undo "down".
+            out.addVerbatim(".if version_atleast(3.4)\n    %1$s init-state up init-state none\n.else\n    %1$s\n.endif\n".formatted(line));
+        } else {
+            out.add(line);
+        }
     }
 
     /**

@@ -1,5 +1,6 @@
 package registry.haproxy.render;
 
+import java.util.function.Predicate;
 import java.lang.module.ModuleDescriptor.Version;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -337,6 +338,10 @@ public final class ConfigRenderer {
         out.add("timeout http-keep-alive 10s");
         out.add("option redispatch 1");
         out.add("retries 3");
+        if (backups.frontendLimit() != null) {
+            // A template's frontend must leave room for the links too.
+            out.add("maxconn " + backups.frontendLimit());
+        }
         out.addAll(haproxy.generated().defaults());
     }
 
@@ -352,7 +357,7 @@ public final class ConfigRenderer {
             out.add("log global");
         }
         settings(out, service);
-        // HAProxy prefers the first backup server. The link precedes those in the user's lines, but not the reserve.
+        // HAProxy prefers the first backup server, so the order is the reserve, the link, and then the user's.
         if (!hasReserve(service)) {
             backups.renderLink(out, service);
         }
@@ -366,13 +371,15 @@ public final class ConfigRenderer {
             // attempts are retried for any method.
             rules.add("http-request disable-l7-retry unless { method GET HEAD OPTIONS TRACE PUT DELETE }");
         }
-        out.addWithRules(
-                config.isBackupDatacenter(service.key()) ? backupDatacenterLines(service) : service.backend(), rules);
+        List<String> lines = config.isBackupDatacenter(service.key()) ? backupDatacenterLines(service) : service.backend();
+        Predicate<String> isLastResort = line -> hasReserve(service) && BackendSection.isBackupServer(line);
+        out.addWithRules(lines.stream().filter(isLastResort.negate()).toList(), rules);
         frontends.renderForwarding(out, service.key());
         servers(out, service);
         if (hasReserve(service)) {
             backups.renderLink(out, service);
         }
+        out.addAll(lines.stream().filter(isLastResort).toList());
     }
 
     /**
