@@ -179,6 +179,19 @@ final class GeneratedFrontendTest extends ControllerFixture {
                 .startsWith("HTTP/1.1 404");
     }
 
+    @Test
+    void rejectsParentSegmentsIfOwnRuleSelectsBackendByPath() throws Exception {
+        try (var one = new BackendServer("one")) {
+            registry.put("web", "w1", "127.0.0.1", one.port());
+            String text = text("web: {route: {frontend: entrance, hosts: [other]}}")
+                    .replace("  entrance:\n", "  entrance:\n    frontend: ['use_backend web if { path_beg /a/ }']\n");
+            start(ConfigReader.parse(directory.resolve("input.yaml"), text));
+            await().until(() -> httpGet(frontend, "x", "/a/b").endsWith("one"));
+
+            assertThat(httpGet(frontend, "x", "/a/../b")).startsWith("HTTP/1.1 400");
+        }
+    }
+
     @ParameterizedTest
     @CsvSource({"'paths: [/, /a]', 400", "'hosts: [x]', 200"})
     void rejectsParentSegmentsOnlyIfFrontendRoutesByPath(String route, int status) throws Exception {
