@@ -13,7 +13,7 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 final class QuietConnections {
     private final boolean usesDefaultTimeouts;
 
-    /** The frontends for which the user has set {@code timeout client}. */
+    /** The TCP frontends for which the user has set {@code timeout client}. */
     private final List<BackendSection> timedFrontends;
 
     /**
@@ -26,7 +26,7 @@ final class QuietConnections {
         this.usesDefaultTimeouts =
                 hasDefaults && !config.haproxy().generated().timeout().setsIdle();
         this.timedFrontends =
-                frontends.filter(frontend -> frontend.has("timeout client")).toList();
+                frontends.filter(frontend -> frontend.has("timeout client") && !frontend.isHttp()).toList();
     }
 
     /** Returns whether a backend gets these lines. Their {@code timeout tunnel} would override the user's timeouts. */

@@ -25,6 +25,7 @@ class QuietConnectionsTest {
             true  | timeout: {connect: 1s}        | TCP, backend: [timeout queue 1s]   | ''
             true  | ''                            | ''                                 | listen db;bind :1;@servers db
             true  | ''                            | TCP                                | listen a;bind :1;timeout client 1s
+            true  | ''                            | TCP                                | frontend a;mode http;bind :1;timeout client 1s;use_backend %[path]
             false | ''                            | bind: ":2"                         | ''
             false | timeout: {client: 50s}        | TCP                                | ''
             false | timeout: {server: 1s}         | TCP                                | ''
