@@ -32,7 +32,8 @@ final class EditProgress {
                 && running != null
                 && running.hasSameText(plan.target())
                 && plan.changes().isEmpty()
-                && plan.handovers().isEmpty();
+                && plan.handovers().isEmpty()
+                && plan.slotPlans().stream().noneMatch(SlotPlan::isBridging);
     }
 
     /** Returns why the edit is not accepted, or null if it is or may be at any moment. */

@@ -236,9 +236,7 @@ public final class Reconciler implements AutoCloseable {
 
     /** Returns whether the registry has responded, or has had enough time to do so. */
     private boolean mayStart(long now) {
-        List<View> views = Objects.requireNonNull(watched).services().stream()
-                .map(desired::view)
-                .toList();
+        List<View> views = running.stream().map(desired::view).toList();
         Duration timeout =
                 views.stream().allMatch(View::isKnown) ? CACHE_REFRESH_TIMEOUT : Renderers.FIRST_RESPONSE_TIMEOUT;
         return views.stream().allMatch(view -> view.lastResponseAt() != null) || now - startedAt >= timeout.toNanos();

@@ -25,6 +25,7 @@ import registry.haproxy.runtime.SlotChange;
  * @param unplaced the instances for which there is no free slot
  * @param admitted the slots that the changes bring up without a check
  * @param isMakingRoom whether instances are waiting for a slot, and a later pass may find one free
+ * @param isBridging whether departing servers stay in service until their successors can serve
  */
 public record SlotPlan(
         ServiceConfig service,
@@ -34,7 +35,7 @@ public record SlotPlan(
         Map<Integer, DesiredServer> placed,
         List<DesiredServer> unplaced,
         Set<Slot> admitted,
-        boolean isMakingRoom) {
+        boolean isMakingRoom, boolean isBridging) {
     /**
      * The slots that a plan can use.
      *
@@ -69,7 +70,7 @@ public record SlotPlan(
     }
 
     SlotPlan withoutAdditions() {
-        return new SlotPlan(service, removals, List.of(), cleanups, placed, unplaced, Set.of(), isMakingRoom);
+        return new SlotPlan(service, removals, List.of(), cleanups, placed, unplaced, Set.of(), isMakingRoom, isBridging);
     }
 
     /**

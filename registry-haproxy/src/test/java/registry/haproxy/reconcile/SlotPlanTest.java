@@ -200,6 +200,7 @@ class SlotPlanTest {
         assertThat(commands(plan.removals())).contains("set server web/srv2 state maint");
         assertThat(commands(plan.removals()).contains("set server web/srv1 state maint"))
                 .isNotEqualTo(keeps);
+        assertThat(plan.isBridging()).isEqualTo(keeps);
     }
 
     @Test
