@@ -80,7 +80,9 @@ final class BackupFailoverTest extends ControllerFixture {
     void prefersBackupToOwnBackupServerInSplitService() throws Exception {
         try (var sorry = new BackendServer("sorry")) {
             String split = "split: [{tags: [green], percent: 0}]";
-            start(main("%s, backup: spare, backend: ['server sorry 127.0.0.1:%d backup']".formatted(split, sorry.port())) + "spare: {}");
+            start(main("%s, backup: spare, backend: ['server sorry 127.0.0.1:%d backup']"
+                            .formatted(split, sorry.port()))
+                    + "spare: {}");
             awaitResponse("spare");
 
             spare.kill();

@@ -21,8 +21,8 @@ import java.util.function.Supplier;
  * A generated configuration directory for {@link DefinitionComparisonIT}. It uses few IDs, so that they repeat within
  * and across files. A service's port and a check's notes identify the definition that took effect.
  *
- * <p>It avoids two cases in {@code docs/differences-from-consul.md}: IDs that differ only in case, and a check
- * whose ID another service or the node also uses.
+ * <p>It avoids two cases in {@code docs/differences-from-consul.md}: IDs that differ only in case, and a check whose ID
+ * another service or the node also uses.
  */
 final class DefinitionFiles {
     /** Names whose byte order differs from their numeric and alphabetical order. Agents skip the last one. */
@@ -111,7 +111,10 @@ final class DefinitionFiles {
         ObjectNode check = check().put("name", pick(List.of("disk", "load")));
         sometimes(() -> check.put("id", pick(List.of("disk", "memory"))));
         if (random.nextBoolean()) {
-            check.put("service_id", "web").put("id", "web-" + check.path("id").asText(check.path("name").asText()));
+            check.put("service_id", "web")
+                    .put(
+                            "id",
+                            "web-" + check.path("id").asText(check.path("name").asText()));
             sometimes(() -> check.put("id", checkIdOf("web")));
         }
         return check;

@@ -35,7 +35,8 @@ public record SlotPlan(
         Map<Integer, DesiredServer> placed,
         List<DesiredServer> unplaced,
         Set<Slot> admitted,
-        boolean isMakingRoom, boolean isBridging) {
+        boolean isMakingRoom,
+        boolean isBridging) {
     /**
      * The slots that a plan can use.
      *
@@ -70,7 +71,8 @@ public record SlotPlan(
     }
 
     SlotPlan withoutAdditions() {
-        return new SlotPlan(service, removals, List.of(), cleanups, placed, unplaced, Set.of(), isMakingRoom, isBridging);
+        return new SlotPlan(
+                service, removals, List.of(), cleanups, placed, unplaced, Set.of(), isMakingRoom, isBridging);
     }
 
     /**

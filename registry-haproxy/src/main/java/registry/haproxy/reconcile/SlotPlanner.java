@@ -94,7 +94,16 @@ final class SlotPlanner {
             additions.addAll(removals);
             removals.clear();
         }
-        return new SlotPlan(service, removals, additions, cleanups, placed, unplaced, admitted, isMakingRoom, /* isBridging= */ !kept.isEmpty());
+        return new SlotPlan(
+                service,
+                removals,
+                additions,
+                cleanups,
+                placed,
+                unplaced,
+                admitted,
+                isMakingRoom,
+                /* isBridging= */ !kept.isEmpty());
     }
 
     /** If several slots have the same endpoint, one that is in service is preferred. */

@@ -195,7 +195,9 @@ final class BackupLinks {
                 + protocol(service, backup);
         if (CheckPolicy.hasOption(sections.apply(service).defaultServerOptions(), "init-state")) {
             // HAProxy 3.4 rejects an inherited init-state beside track. "none" alone would not undo "down".
-            out.addVerbatim(".if version_atleast(3.4)\n    %1$s init-state up init-state none\n.else\n    %1$s\n.endif\n".formatted(line));
+            out.addVerbatim(
+                    ".if version_atleast(3.4)\n    %1$s init-state up init-state none\n.else\n    %1$s\n.endif\n"
+                            .formatted(line));
         } else {
             out.add(line);
         }

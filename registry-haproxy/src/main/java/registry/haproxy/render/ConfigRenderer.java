@@ -1,6 +1,5 @@
 package registry.haproxy.render;
 
-import java.util.function.Predicate;
 import java.lang.module.ModuleDescriptor.Version;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -13,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -371,7 +371,8 @@ public final class ConfigRenderer {
             // attempts are retried for any method.
             rules.add("http-request disable-l7-retry unless { method GET HEAD OPTIONS TRACE PUT DELETE }");
         }
-        List<String> lines = config.isBackupDatacenter(service.key()) ? backupDatacenterLines(service) : service.backend();
+        List<String> lines =
+                config.isBackupDatacenter(service.key()) ? backupDatacenterLines(service) : service.backend();
         Predicate<String> isLastResort = line -> hasReserve(service) && BackendSection.isBackupServer(line);
         out.addWithRules(lines.stream().filter(isLastResort.negate()).toList(), rules);
         frontends.renderForwarding(out, service.key());

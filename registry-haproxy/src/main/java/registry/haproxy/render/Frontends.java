@@ -60,8 +60,9 @@ final class Frontends {
     private static final Predicate<String> SELECTS_BACKEND =
             Pattern.compile("\\s*(use|default)_backend\\s.*").asMatchPredicate();
 
-    private static final Predicate<String> TESTS_PATH =
-            Pattern.compile("\\s*(use_backend|acl)\\s(.*\\s)?path(_\\w+)?[\\s,].*").asMatchPredicate();
+    private static final Predicate<String> TESTS_PATH = Pattern.compile(
+                    "\\s*(use_backend|acl)\\s(.*\\s)?path(_\\w+)?[\\s,].*")
+            .asMatchPredicate();
 
     /** A shared frontend or the frontend of a service, without its choice of backend. */
     private record Frontend(
@@ -205,7 +206,8 @@ final class Frontends {
     }
 
     private boolean routesByPath(FrontendConfig frontend) {
-        if (frontend.frontend().stream().anyMatch(SELECTS_BACKEND) && frontend.frontend().stream().anyMatch(TESTS_PATH)) {
+        if (frontend.frontend().stream().anyMatch(SELECTS_BACKEND)
+                && frontend.frontend().stream().anyMatch(TESTS_PATH)) {
             return true;
         }
         return Stream.concat(

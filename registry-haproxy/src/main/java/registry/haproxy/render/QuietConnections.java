@@ -25,8 +25,9 @@ final class QuietConnections {
     QuietConnections(ControllerConfig config, boolean hasDefaults, Stream<BackendSection> frontends) {
         this.usesDefaultTimeouts =
                 hasDefaults && !config.haproxy().generated().timeout().setsIdle();
-        this.timedFrontends =
-                frontends.filter(frontend -> frontend.has("timeout client") && !frontend.isHttp()).toList();
+        this.timedFrontends = frontends
+                .filter(frontend -> frontend.has("timeout client") && !frontend.isHttp())
+                .toList();
     }
 
     /** Returns whether a backend gets these lines. Their {@code timeout tunnel} would override the user's timeouts. */
