@@ -131,6 +131,30 @@ final class UiOutageIT {
         }
     }
 
+    @Test
+    void removesFailedServerCompletely() throws Exception {
+        Browser.assumeInstalled();
+        try (Cluster cluster = Cluster.of(3)
+                        .onLoopback()
+                        .with("ui_config", Map.of("enabled", true))
+                        .start();
+                var browser = new Browser(profile)) {
+            Node leader = cluster.awaitLeader();
+            String failed = leader.equals(cluster.node("s3")) ? "s2" : "s3";
+            cluster.node(failed).kill();
+            browser.open(leader.client().agent() + "/ui/#/nodes/" + failed);
+
+            browser.click("button", "Remove node");
+            browser.click("dialog button", "Remove node");
+
+            browser.awaitText(".empty", "This node is not registered");
+            browser.click("header a", "Cluster");
+            browser.awaitText(".subtitle", "2 of 2 servers available");
+            browser.awaitTexts(".problem");
+            browser.assertNoErrors();
+        }
+    }
+
     /** Waits until the outage is too long to be an ordinary election. */
     private static void awaitMinimumOutage() {
         Instant end = Instant.now().plusSeconds(5);
