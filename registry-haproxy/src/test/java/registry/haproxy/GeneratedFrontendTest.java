@@ -179,12 +179,13 @@ final class GeneratedFrontendTest extends ControllerFixture {
                 .startsWith("HTTP/1.1 404");
     }
 
-    @Test
-    void rejectsParentSegmentsIfOwnRuleSelectsBackendByPath() throws Exception {
+    @ParameterizedTest
+    @CsvSource({"path_beg", "url_beg", "path -m beg"})
+    void rejectsParentSegmentsIfOwnRuleSelectsBackendByPath(String fetch) throws Exception {
         try (var one = new BackendServer("one")) {
             registry.put("web", "w1", "127.0.0.1", one.port());
             String text = text("web: {route: {frontend: entrance, hosts: [other]}}")
-                    .replace("  entrance:\n", "  entrance:\n    frontend: ['use_backend web if { path_beg /a/ }']\n");
+                    .replace("  entrance:\n", "  entrance:\n    frontend: ['use_backend web if { %s /a/ }']\n".formatted(fetch));
             start(ConfigReader.parse(directory.resolve("input.yaml"), text));
             await().until(() -> httpGet(frontend, "x", "/a/b").endsWith("one"));
 

@@ -90,6 +90,9 @@ public final class ConfigRenderer {
     /** The keys of the services that get the lines of {@link QuietConnections}. */
     private final Set<String> quiet = new HashSet<>();
 
+    /** Whether the user's {@code defaults} limit the connections of frontends. */
+    private final boolean hasDefaultMaxconn;
+
     private Map<String, Integer> cachedSlots = Map.of();
     private @Nullable Structure cached;
 
@@ -115,6 +118,7 @@ public final class ConfigRenderer {
         String userText = otherFiles + template.render(this::userLines);
         Map<String, String> settings = ConfigTemplate.settings(userText);
         String frontendDefaults = settings.getOrDefault(FRONTENDS, "");
+        this.hasDefaultMaxconn = BackendSection.of(frontendDefaults).has("maxconn");
         var quietConnections = new QuietConnections(
                 config, template.has(Directive.DEFAULTS), frontendSections(userText, frontendDefaults));
         Map<String, Directive> directives = template.serviceDirectives();
@@ -144,7 +148,7 @@ public final class ConfigRenderer {
     private Stream<BackendSection> frontendSections(String userText, String defaults) {
         Stream<String> dedicated = config.services().stream()
                 .filter(service -> !service.listener().bind().isEmpty())
-                .map(service -> defaults + String.join("\n", service.listener().lines()) + "\ndefault_backend "
+                .map(service -> defaults + ConfigLines.mode(service.mode()) + "\n" + String.join("\n", service.listener().lines()) + "\ndefault_backend "
                         + service.key());
         return Stream.concat(ConfigTemplate.frontendSettings(userText).values().stream(), dedicated)
                 .map(BackendSection::of);
@@ -338,7 +342,7 @@ public final class ConfigRenderer {
         out.add("timeout http-keep-alive 10s");
         out.add("option redispatch 1");
         out.add("retries 3");
-        if (backups.frontendLimit() != null) {
+        if (backups.frontendLimit() != null && !hasDefaultMaxconn) {
             // A template's frontend must leave room for the links too.
             out.add("maxconn " + backups.frontendLimit());
         }
@@ -373,7 +377,8 @@ public final class ConfigRenderer {
         }
         List<String> lines =
                 config.isBackupDatacenter(service.key()) ? backupDatacenterLines(service) : service.backend();
-        Predicate<String> isLastResort = line -> hasReserve(service) && BackendSection.isBackupServer(line);
+        boolean movesBackupServers = hasReserve(service) && canMoveBackupServers(lines);
+        Predicate<String> isLastResort = line -> movesBackupServers && BackendSection.isBackupServer(line);
         out.addWithRules(lines.stream().filter(isLastResort.negate()).toList(), rules);
         frontends.renderForwarding(out, service.key());
         servers(out, service);
@@ -381,6 +386,12 @@ public final class ConfigRenderer {
             backups.renderLink(out, service);
         }
         out.addAll(lines.stream().filter(isLastResort).toList());
+    }
+
+    /** Returns false if the user's backup servers could leave a conditional block, or inherit other options. */
+    private static boolean canMoveBackupServers(List<String> lines) {
+        return lines.stream().noneMatch(line -> line.strip().startsWith(".if"))
+                && lines.stream().dropWhile(line -> !BackendSection.isBackupServer(line)).noneMatch(line -> line.strip().startsWith("default-server"));
     }
 
     /**

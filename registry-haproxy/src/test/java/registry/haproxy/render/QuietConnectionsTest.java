@@ -31,6 +31,7 @@ class QuietConnectionsTest {
             false | timeout: {server: 1s}         | TCP                                | ''
             false | defaults: [timeout tunnel 1s] | TCP                                | ''
             false | defaults: [timeout client 1s] | TCP                                | ''
+            false | defaults: [mode http]         | TCP, frontend: [timeout client 1s] | ''
             false | ''                            | TCP, frontend: [timeout client 1s] | ''
             false | ''                            | TCP, backend: [timeout server 1s]  | ''
             false | ''                            | TCP, backend: [timeout tunnel 1s]  | ''

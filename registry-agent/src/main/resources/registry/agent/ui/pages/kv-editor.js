@@ -91,7 +91,7 @@ function Editor({path, name, stored}) {
         await kvTransaction({Verb: 'cas', Key: name, Index, Flags, Value});
         await refresh();
         // If the user kept typing, a later return of the previous value is a conflict.
-        if (draftAt(path)) {
+        if (draftAt(path) && !query(keyPath(name)).error) {
             setDraft(path, {...draftAt(path), replaces: [Value]});
         }
     });
