@@ -1,5 +1,6 @@
 package registry.server;
 
+import registry.server.members.ClusterMembers;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -154,8 +155,7 @@ final class RestoreGate {
         return member.server()
                 && member.state() != MembershipView.State.LEFT
                 && member.metadata().containsKey(SerfHealthReconciler.AWAITS_RESTORE)
-                && (member.clusterId().isEmpty()
-                        || member.clusterId().equals(consensus.clusterId().orElse("")));
+                && !new ClusterMembers(consensus).isForeign(member);
     }
 
     /**

@@ -138,6 +138,7 @@ class RestoreGateTest {
 
     @Test
     void ignoresServerOfOtherCluster() {
+        test.consensus.setClusterId("own");
         announce(Map.of(SerfHealthReconciler.AWAITS_RESTORE, "true", MembershipView.CLUSTER_ID, "other"));
 
         assertThat(test.put("key", "value")).isTrue();
