@@ -185,7 +185,9 @@ final class GeneratedFrontendTest extends ControllerFixture {
         try (var one = new BackendServer("one")) {
             registry.put("web", "w1", "127.0.0.1", one.port());
             String text = text("web: {route: {frontend: entrance, hosts: [other]}}")
-                    .replace("  entrance:\n", "  entrance:\n    frontend: ['use_backend web if { %s /a/ }']\n".formatted(fetch));
+                    .replace(
+                            "  entrance:\n",
+                            "  entrance:\n    frontend: ['use_backend web if { %s /a/ }']\n".formatted(fetch));
             start(ConfigReader.parse(directory.resolve("input.yaml"), text));
             await().until(() -> httpGet(frontend, "x", "/a/b").endsWith("one"));
 

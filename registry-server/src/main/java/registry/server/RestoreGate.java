@@ -1,6 +1,5 @@
 package registry.server;
 
-import registry.server.members.ClusterMembers;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -28,6 +27,7 @@ import registry.server.catalog.Instance;
 import registry.server.health.summary.HealthSummaryEndpoint;
 import registry.server.kv.KvTable;
 import registry.server.members.AgentNodeEndpoint;
+import registry.server.members.ClusterMembers;
 import registry.server.members.SerfHealthReconciler;
 import registry.server.operator.StatusEndpoint;
 import registry.server.preparedquery.QueryTable;

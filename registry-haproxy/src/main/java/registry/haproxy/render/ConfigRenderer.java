@@ -148,8 +148,8 @@ public final class ConfigRenderer {
     private Stream<BackendSection> frontendSections(String userText, String defaults) {
         Stream<String> dedicated = config.services().stream()
                 .filter(service -> !service.listener().bind().isEmpty())
-                .map(service -> defaults + ConfigLines.mode(service.mode()) + "\n" + String.join("\n", service.listener().lines()) + "\ndefault_backend "
-                        + service.key());
+                .map(service -> defaults + ConfigLines.mode(service.mode()) + "\n"
+                        + String.join("\n", service.listener().lines()) + "\ndefault_backend " + service.key());
         return Stream.concat(ConfigTemplate.frontendSettings(userText).values().stream(), dedicated)
                 .map(BackendSection::of);
     }
@@ -391,7 +391,9 @@ public final class ConfigRenderer {
     /** Returns false if the user's backup servers could leave a conditional block, or inherit other options. */
     private static boolean canMoveBackupServers(List<String> lines) {
         return lines.stream().noneMatch(line -> line.strip().startsWith(".if"))
-                && lines.stream().dropWhile(line -> !BackendSection.isBackupServer(line)).noneMatch(line -> line.strip().startsWith("default-server"));
+                && lines.stream()
+                        .dropWhile(line -> !BackendSection.isBackupServer(line))
+                        .noneMatch(line -> line.strip().startsWith("default-server"));
     }
 
     /**
