@@ -25,7 +25,7 @@ import registry.common.filter.Filter;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 import registry.rpc.ServerRequest;
-import registry.server.catalog.AddressKey;
+import registry.common.net.AddressKey;
 import registry.server.catalog.CatalogTable;
 import registry.server.catalog.IndexKeys;
 import registry.server.catalog.Instance;

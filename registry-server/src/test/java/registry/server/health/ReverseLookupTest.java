@@ -11,7 +11,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
 import registry.server.TestServer;
-import registry.server.catalog.AddressKey;
+import registry.common.net.AddressKey;
 
 class ReverseLookupTest {
     /** The spellings of service addresses, with their keys. */

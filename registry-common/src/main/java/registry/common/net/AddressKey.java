@@ -1,16 +1,13 @@
-package registry.server.catalog;
+package registry.common.net;
 
 import java.net.InetAddress;
 import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
-import registry.common.net.IpAddresses;
-import registry.server.state.Deterministic;
 
 /**
- * The keys of {@link CatalogTable#BY_ADDRESS}, such as {@code 8:0a000001} for 10.0.0.1. All spellings of an IP address
+ * The keys under which the catalog indexes IP addresses, such as {@code 8:0a000001} for 10.0.0.1. All spellings of an IP address
  * have one key, and the key of a network is a prefix of the keys of its addresses.
  */
-@Deterministic
 public final class AddressKey {
     private AddressKey() {}
 
