@@ -1,5 +1,7 @@
 package registry.server;
 
+import registry.common.task.Loop;
+import registry.common.task.Clock;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -94,8 +96,8 @@ final class RestoreGate {
     private final Consensus consensus;
     private final MembershipView members;
 
-    /** The thread that waits for data while this server has not imported its Consul state, or null otherwise. */
-    private volatile @Nullable Thread watcher;
+    /** The loop that waits for data while this server has not imported its Consul state, or null otherwise. */
+    private volatile @Nullable Loop watcher;
 
     RestoreGate(StateStore store, Consensus consensus, MembershipView members) {
         this.store = store;
@@ -105,17 +107,14 @@ final class RestoreGate {
 
     /** Implements {@link Server#awaitRestore}. */
     void awaitRestore(Runnable onData) {
-        Thread thread = Thread.ofPlatform().daemon().name("restore-gate").unstarted(() -> {
-            try {
-                awaitData();
-                watcher = null;
-                onData.run();
-            } catch (InterruptedException closed) {
-                // The server is shutting down.
-            }
+        var loop = new Loop("restore-gate", Clock.PLATFORM, _ -> {
+            awaitData();
+            watcher = null;
+            onData.run();
+            return Loop.UNTIL_WOKEN;
         });
-        watcher = thread;
-        thread.start();
+        watcher = loop;
+        loop.start();
     }
 
     private void awaitData() throws InterruptedException {
@@ -132,9 +131,9 @@ final class RestoreGate {
     }
 
     void stop() {
-        Thread thread = watcher;
-        if (thread != null) {
-            thread.interrupt();
+        Loop loop = watcher;
+        if (loop != null) {
+            loop.close();
         }
     }
 
