@@ -117,7 +117,7 @@ class LauncherIT {
     @Test
     @Tag("jvm")
     void printsJvmWarningToStandardError() throws Exception {
-        Result result = run(HOME, Map.of("REGISTRY_JAVA_OPTS", "-XX:NewSize=32m -XX:MaxNewSize=24m"), "keygen");
+        Result result = run(HOME, Map.of("REGISTRY_JAVA_OPTS", "-XX:NewSize=8m -XX:MaxNewSize=4m"), "keygen");
 
         assertThat(result.out()).matches("\\S{44}\n");
         assertThat(result.err()).contains("[warning]", "NewSize");
