@@ -1,7 +1,5 @@
 package registry.server;
 
-import registry.common.task.Loop;
-import registry.common.task.Clock;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -18,6 +16,8 @@ import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Symptom;
 import registry.common.acl.Authorizer;
 import registry.common.identity.MembershipView;
+import registry.common.task.Clock;
+import registry.common.task.Loop;
 import registry.rpc.ApiResponse;
 import registry.rpc.Freshness;
 import registry.rpc.RpcRoute;

@@ -5,8 +5,8 @@ import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys under which the catalog indexes IP addresses, such as {@code 8:0a000001} for 10.0.0.1. All spellings of an IP address
- * have one key, and the key of a network is a prefix of the keys of its addresses.
+ * The keys under which the catalog indexes IP addresses, such as {@code 8:0a000001} for 10.0.0.1. All spellings of an
+ * IP address have one key, and the key of a network is a prefix of the keys of its addresses.
  */
 public final class AddressKey {
     private AddressKey() {}

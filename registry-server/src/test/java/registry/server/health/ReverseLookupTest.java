@@ -10,8 +10,8 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
-import registry.server.TestServer;
 import registry.common.net.AddressKey;
+import registry.server.TestServer;
 
 class ReverseLookupTest {
     /** The spellings of service addresses, with their keys. */
