@@ -117,10 +117,10 @@ class LauncherIT {
     @Test
     @Tag("jvm")
     void printsJvmWarningToStandardError() throws Exception {
-        Result result = run(HOME, Map.of("REGISTRY_JAVA_OPTS", "-XX:NewSize=8m -XX:MaxNewSize=4m"), "keygen");
+        Result result = run(HOME, Map.of("REGISTRY_JAVA_OPTS", "-Xlog:gc+jni+cds"), "keygen");
 
         assertThat(result.out()).matches("\\S{44}\n");
-        assertThat(result.err()).contains("[warning]", "NewSize");
+        assertThat(result.err()).contains("[warning]", "gc+jni+cds");
     }
 
     /** {@code System.exit} loads a logger, and opens every jar to find it. */
