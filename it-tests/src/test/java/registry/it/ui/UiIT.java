@@ -162,6 +162,8 @@ final class UiIT {
     @Test
     void showsConflictWhenAnotherClientChangesEditedKey() throws Exception {
         putKey("config/..//limit", "100");
+        // Another test may have left the focus in the Overview's search field.
+        browser.open("about:blank");
         open("#/");
         browser.awaitText("h1", "Cluster is healthy");
         browser.press("g", "k");

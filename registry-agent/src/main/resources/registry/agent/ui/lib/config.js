@@ -21,9 +21,9 @@ export const config = {
     ...(remoteDatacenter && {datacenter: remoteDatacenter, readOnly: true}),
 };
 
-/** Replaces the current page with a page of another datacenter. */
+/** Replaces the current page with a page of a datacenter. Only another datacenter reloads it. */
 export function redirectToDatacenter(dc, hash) {
-    location.replace(`?${new URLSearchParams({dc})}${hash}`);
+    location.replace(dc === config.datacenter ? hash : `?${new URLSearchParams({dc})}${hash}`);
 }
 
 /** Loads the current page for another datacenter. */
