@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.Collection;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
+import registry.agent.gossip.seed.GossipFiles;
 import registry.agent.token.AgentTokenType;
 import registry.agent.token.AgentTokens;
 import registry.common.encryption.Keyring;
@@ -75,7 +76,7 @@ record RestoreCheck(AgentConfig config, Collection<String> warnings, Collection<
     private boolean authenticatesPrimary(@Nullable Path dataDir) {
         Keyring.Config gossip = config.gossip().security();
         boolean hasKey =
-                !gossip.encrypt().isEmpty() || (dataDir != null && Files.exists(dataDir.resolve("serf/local.keyring")));
+                !gossip.encrypt().isEmpty() || (dataDir != null && Files.exists(dataDir.resolve(GossipFiles.KEYRING)));
         return config.rpcTls().verifyOutgoing() || (hasKey && gossip.verifyIncoming() && gossip.verifyOutgoing());
     }
 }
