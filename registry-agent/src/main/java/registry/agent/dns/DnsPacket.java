@@ -2,11 +2,15 @@ package registry.agent.dns;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
 import org.xbill.DNS.DNSInput;
+import org.xbill.DNS.EDNSOption;
 import org.xbill.DNS.Flags;
+import org.xbill.DNS.GenericEDNSOption;
 import org.xbill.DNS.Header;
 import org.xbill.DNS.Message;
+import org.xbill.DNS.OPTRecord;
 import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.Type;
@@ -76,18 +80,30 @@ final class DnsPacket {
                 skipName(in);
                 int offset = in.current();
                 int type = in.readU16();
-                in.readU16(); // class
-                in.readU32(); // TTL
-                in.readByteArray(in.readU16());
+                int dclass = in.readU16();
+                int ttl = (int) in.readU32();
+                byte[] data = in.readByteArray(in.readU16());
                 if (type == Type.OPT && section == Section.ADDITIONAL && optOffset == 0) {
-                    // Replace the name, which could be a pointer, with the root.
-                    byte[] opt = Arrays.copyOfRange(bytes, offset - 1, in.current());
-                    opt[0] = 0;
-                    summary.addRecord(Record.fromWire(opt, section), section);
+                    summary.addRecord(opt(dclass, ttl, data), section);
                     optOffset = offset;
                 }
             }
         }
+    }
+
+    /**
+     * Decodes an OPT record (RFC 6891, section 6.1), whose options remain bytes. dnsjava rejects options that other
+     * servers accept, such as a client subnet with the address family 0.
+     */
+    private static OPTRecord opt(int payloadSize, int ttl, byte[] data) throws WireParseException {
+        var options = new ArrayList<EDNSOption>();
+        for (var in = new DNSInput(data); in.remaining() > 0; ) {
+            int code = in.readU16();
+            options.add(new GenericEDNSOption(code, in.readByteArray(in.readU16())));
+        }
+        int extendedRcode = ttl >>> 24;
+        int version = (ttl >>> 16) & 0xFF;
+        return new OPTRecord(payloadSize, extendedRcode, version, ttl & 0xFFFF, options);
     }
 
     private static void skipQuestion(DNSInput in) throws WireParseException {

@@ -3,16 +3,12 @@ package registry.agent.dns;
 import java.io.ByteArrayOutputStream;
 import java.util.HashMap;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.CNAMERecord;
-import org.xbill.DNS.ClientSubnetOption;
-import org.xbill.DNS.EDNSOption;
 import org.xbill.DNS.Flags;
 import org.xbill.DNS.Header;
 import org.xbill.DNS.Message;
 import org.xbill.DNS.Name;
 import org.xbill.DNS.OPTRecord;
-import org.xbill.DNS.Opcode;
 import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.Type;
@@ -126,7 +122,7 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
         Header queryHeader = query.getHeader();
         var message = new Message(queryHeader.getID());
         Header header = message.getHeader();
-        header.setOpcode(Opcode.QUERY);
+        header.setOpcode(queryHeader.getOpcode());
         header.setFlag(Flags.QR);
         if (response.authoritative) {
             header.setFlag(Flags.AA);
@@ -156,7 +152,7 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
         }
         OPTRecord opt = query.getOPT();
         if (opt != null) {
-            message.addRecord(echo(opt), Section.ADDITIONAL);
+            message.addRecord(new OPTRecord(opt.getPayloadSize(), 0, 0), Section.ADDITIONAL);
         }
         return message;
     }
@@ -192,27 +188,6 @@ record ResponseTruncator(int maxBytes, int maxAnswers, boolean alwaysSetsTc) {
                 }
             }
         }
-    }
-
-    private static OPTRecord echo(OPTRecord queryOpt) {
-        ClientSubnetOption subnet = subnet(queryOpt);
-        return subnet == null
-                ? new OPTRecord(queryOpt.getPayloadSize(), 0, 0)
-                : new OPTRecord(
-                        queryOpt.getPayloadSize(),
-                        0,
-                        0,
-                        0,
-                        List.of(new ClientSubnetOption(subnet.getSourcePrefixLength(), 0, subnet.getAddress())));
-    }
-
-    private static @Nullable ClientSubnetOption subnet(OPTRecord queryOpt) {
-        for (EDNSOption option : queryOpt.getOptions()) {
-            if (option instanceof ClientSubnetOption subnet) {
-                return subnet;
-            }
-        }
-        return null;
     }
 
     private static byte[] wire(Message message, AgentConfig.Dns config) {

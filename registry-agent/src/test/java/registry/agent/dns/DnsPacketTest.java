@@ -13,6 +13,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -180,8 +181,36 @@ class DnsPacketTest {
             assertThat(actual.getHeader().toWire())
                     .isEqualTo(expected.getHeader().toWire());
             assertThat(actual.getSection(Section.ANSWER)).isEqualTo(expected.getSection(Section.ANSWER));
-            assertThat(actual.getOPT().getOptions()).containsExactly(new ClientSubnetOption(32, LOOPBACK));
+            assertThat(actual.getOPT().getOptions()).isEmpty();
+            assertThat(actual.getHeader().getOpcode()).isEqualTo(Opcode.value(opcode));
         }
+    }
+
+    /** The options are a subnet of family 0, a subnet with an IPv4-mapped address, and a short cookie. */
+    @ParameterizedTest
+    @CsvSource({"8, 00000000", "8, 0002800000000000000000000000ffff0a010203", "10, 01"})
+    void answersAndRelaysMessagesWithOptionsThatDnsjavaRejects(int code, String data) throws IOException {
+        var option = new GenericEDNSOption(code, HexFormat.of().parseHex(data));
+        Message local = query("web.service.consul.", Type.A);
+        Message remote = query("example.", Type.A);
+        local.addRecord(new OPTRecord(1232, 0, 0, 0, option), Section.ADDITIONAL);
+        remote.addRecord(local.getOPT(), Section.ADDITIONAL);
+        byte[] response = responseTo(remote, "A 10.0.0.9").toWire();
+        try (var upstream = new Upstream()) {
+            var answer = new Message(upstream.handler.answer(local.toWire(), false, CLIENT));
+
+            assertThat(answer.getSection(Section.ANSWER)).isNotEmpty();
+            assertThat(upstream.relay(remote, response, false, CLIENT)).isEqualTo(response);
+            assertThat(upstream.lastQuery).endsWith(HexFormat.of().parseHex(data));
+        }
+    }
+
+    @Test
+    void decodesAllFieldsOfOptRecord() throws IOException {
+        Message query = query("example.", Type.A);
+        query.addRecord(new OPTRecord(1400, 0x41, 2, 0x8001, OPT.getOptions()), Section.ADDITIONAL);
+
+        assertThat(new DnsPacket(query.toWire()).summary().toWire()).isEqualTo(query.toWire());
     }
 
     @ParameterizedTest

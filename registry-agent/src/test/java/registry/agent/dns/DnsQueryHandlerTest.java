@@ -452,7 +452,7 @@ class DnsQueryHandlerTest {
     }
 
     @Test
-    void echoesClientSubnetOption() throws Exception {
+    void omitsClientSubnetOptionFromResponse() throws Exception {
         registerInstances(1);
         Message query = query("many.service.consul.", Type.A);
         query.addRecord(
@@ -460,11 +460,7 @@ class DnsQueryHandlerTest {
                 Section.ADDITIONAL);
         OPTRecord opt = udp(handler("{}"), query).getOPT();
         assertThat(opt.getPayloadSize()).isEqualTo(1000);
-        assertThat(opt.getOptions())
-                .singleElement()
-                .isInstanceOfSatisfying(
-                        ClientSubnetOption.class,
-                        subnet -> assertThat(subnet.getSourcePrefixLength()).isEqualTo(24));
+        assertThat(opt.getOptions()).isEmpty();
     }
 
     @Test
