@@ -179,14 +179,18 @@ final class DnsQueryHandler {
                 return answer.responseTo(query, sizeLimit.maxBytes());
             }
         }
-        if (localResponse == null) {
-            localResponse = recursors.isConfigured()
-                    ? ResponseBuilder.failure(Rcode.SERVFAIL)
-                    : reverse == null
-                            ? ResponseBuilder.failure(Rcode.REFUSED)
-                            : zones.getFirst().nxDomain();
+        if (localResponse != null) {
+            return sizeLimit.encode(query, localResponse, config);
         }
-        return sizeLimit.encode(query, localResponse, config);
+        return sizeLimit.encode(query, unresolved(reverse != null), config);
+    }
+
+    /** Returns the response for a name outside the zones that neither the catalog nor a recursor has resolved. */
+    private ResponseBuilder unresolved(boolean isReverseLookup) {
+        if (recursors.isConfigured()) {
+            return ResponseBuilder.failure(Rcode.SERVFAIL);
+        }
+        return isReverseLookup ? zones.getFirst().nxDomain() : ResponseBuilder.failure(Rcode.REFUSED);
     }
 
     /**
