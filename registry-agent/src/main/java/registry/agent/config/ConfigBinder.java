@@ -397,6 +397,14 @@ record ConfigBinder(
         var headers = new TreeMap<String, String>(String.CASE_INSENSITIVE_ORDER);
         headers.putAll(settings.getStringMap("http_api_response_headers"));
         headers.putAll(http.getStringMap("response_headers"));
+        for (String name : headers.keySet()) {
+            // A name is a token (RFC 9110, section 5.6.2). Any other name would fail every HTTP/2 response.
+            if (!name.matches("[!#$%&'*+.^_`|~0-9A-Za-z-]+")) {
+                throw new ConfigException(("http_config.response_headers: invalid header name \"%s\"; "
+                                + "use ASCII letters, digits and hyphens")
+                        .formatted(name));
+            }
+        }
         return new AgentConfig.HttpConfig(
                 addresses,
                 unixSockets(),

@@ -36,8 +36,11 @@ final class Gzip {
 
     /** Returns whether the client accepts gzip and the response is not already compressed. */
     static boolean isAccepted(Request request, ApiResponse response) {
-        return !String.valueOf(response.contentType()).endsWith("gzip")
-                && ApiResponse.isAccepted(request.getHeaders().get(HttpHeader.ACCEPT_ENCODING), "gzip");
+        return !String.valueOf(response.contentType()).endsWith("gzip") && isAccepted(request);
+    }
+
+    static boolean isAccepted(Request request) {
+        return ApiResponse.isAccepted(request.getHeaders().get(HttpHeader.ACCEPT_ENCODING), "gzip");
     }
 
     @SuppressWarnings("ReferenceEquality")

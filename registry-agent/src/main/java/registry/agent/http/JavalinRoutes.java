@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.eclipse.jetty.ee10.servlet.ServletContextHandler;
 import org.eclipse.jetty.ee10.servlet.ServletHolder;
+import org.eclipse.jetty.http.HttpFields;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.http.HttpURI;
 import org.eclipse.jetty.io.EofException;
@@ -38,6 +39,8 @@ import registry.rpc.Header;
  */
 final class JavalinRoutes extends ContainerLifeCycle {
     private static final String CALL_ATTRIBUTE = "registry.call";
+    private static final HttpFields ACCEPTS_GZIP =
+            HttpFields.build().add(HttpHeader.ACCEPT_ENCODING, "gzip").asImmutable();
 
     /**
      * The objects that {@code serve} passes to the Javalin handler in the request attribute {@link #CALL_ATTRIBUTE}:
@@ -96,7 +99,22 @@ final class JavalinRoutes extends ContainerLifeCycle {
         // Give Javalin the path of the matched route instead of the request path. The request was
         // matched with Go's routing rules, which Javalin does not implement.
         HttpURI path = HttpURI.from(route.path());
-        context().handle(Request.serveAs(request, path), abortable, callback);
+        context().handle(Request.serveAs(withoutClientHeaders(request), path), abortable, callback);
+    }
+
+    /**
+     * Returns a view of the request whose only header says whether to compress the response. Javalin would route by
+     * {@code X-HTTP-Method-Override}, and does not understand weights in {@code Accept-Encoding}. The route's handler
+     * reads the original headers.
+     */
+    private static Request withoutClientHeaders(Request request) {
+        HttpFields headers = Gzip.isAccepted(request) ? ACCEPTS_GZIP : HttpFields.EMPTY;
+        return new Request.Wrapper(request) {
+            @Override
+            public HttpFields getHeaders() {
+                return headers;
+            }
+        };
     }
 
     private synchronized ServletContextHandler context() {

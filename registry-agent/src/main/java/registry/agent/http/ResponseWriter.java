@@ -36,7 +36,10 @@ final class ResponseWriter {
 
     ResponseWriter(AgentConfig config) {
         HttpFields.Mutable fields = HttpFields.build();
-        config.http().responseHeaders().forEach((name, value) -> fields.add(new PreEncodedHttpField(name, value)));
+        config.http().responseHeaders().forEach((name, value) -> {
+            var header = new Header(name, value);
+            fields.add(new PreEncodedHttpField(header.name(), header.value()));
+        });
         boolean deniesByDefault = config.acl().server().defaultPolicy() == DefaultPolicy.DENY;
         fields.add(new PreEncodedHttpField("Vary", "Accept-Encoding"));
         fields.add(new PreEncodedHttpField("X-Consul-Default-Acl-Policy", deniesByDefault ? "deny" : "allow"));

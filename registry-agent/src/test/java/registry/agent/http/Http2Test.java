@@ -101,6 +101,19 @@ class Http2Test {
     }
 
     @Test
+    void sendsHeadersWithAnyText() throws Exception {
+        start(", \"http_config\": {\"response_headers\": {\"X-Site\": \"\\u65e5\\nb\\n\"}}");
+        for (String kind : List.of("id", "name")) {
+            var response = client.send(get("/v1/agent/health/service/" + kind + "/%E6%97%A5"), BodyHandlers.ofString());
+
+            assertThat(response.statusCode()).isEqualTo(404);
+            assertThat(response.headers().firstValue("X-Consul-Reason").orElseThrow())
+                    .contains(" %E6%97%A5 ");
+            assertThat(response.headers().firstValue("X-Site")).hasValue("%E6%97%A5 b");
+        }
+    }
+
+    @Test
     void cancelsQueriesWhenConnectionCloses() throws Exception {
         start("");
         startBlockingQueries(50);
