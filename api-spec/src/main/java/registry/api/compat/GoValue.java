@@ -63,7 +63,10 @@ record GoValue(String path, JsonNode json) {
             case "long" -> expect("a non-negative integer", isUnsigned()).longValue();
             case "double", "Double" -> expect("a number", isFinite()).doubleValue();
             case "boolean" -> expect("true or false", json.isBoolean()).booleanValue();
-            case "byte[]" -> bytes(expect("a string", json.isTextual()).asText(""));
+            case "byte[]" ->
+                json.isArray()
+                        ? listedBytes()
+                        : bytes(expect("a string", json.isTextual()).asText(""));
             case "Duration" -> duration();
             default -> json.isNull() ? Json.mapper().createObjectNode() : object();
         };
@@ -85,6 +88,19 @@ record GoValue(String path, JsonNode json) {
         } catch (IllegalArgumentException e) {
             throw RequestBodyDecoder.decodeError(path + " is not valid base64: " + e.getMessage());
         }
+    }
+
+    /** Converts a list of numbers, which Go accepts in place of a Base64 string. */
+    private byte[] listedBytes() {
+        var bytes = new byte[json.size()];
+        for (int i = 0; i < bytes.length; i++) {
+            JsonNode number = json.get(i);
+            boolean isByte = number.isInt() && number.intValue() >= 0 && number.intValue() <= 255;
+            bytes[i] = (byte) new GoValue(path, number)
+                    .expect("an integer from 0 to 255", isByte)
+                    .intValue();
+        }
+        return bytes;
     }
 
     /** Converts a Go duration string or a number of nanoseconds. */

@@ -77,11 +77,20 @@ class RequestBodyDecoderTest {
                 "[{\"Kv2\":{}}]|json: unknown field \"Kv2\"",
                 "[{\"KV\":{\"Value\":\"!!\"}}]|KV.Value is not valid base64: Illegal base64 character 21",
                 "[{\"KV\":{\"Value\":\"dg\"}}]|KV.Value is not valid base64: missing padding",
+                "[{\"KV\":{\"Value\":[256]}}]|KV.Value: expected an integer from 0 to 255, not 256",
+                "[{\"KV\":{\"Value\":[-1]}}]|KV.Value: expected an integer from 0 to 255, not -1",
+                "[{\"KV\":{\"Value\":[1.5]}}]|KV.Value: expected an integer from 0 to 255, not 1.5",
                 "[{\"KV\":{\"Flags\":-1}}]|KV.Flags: expected a non-negative integer, not -1",
                 "[{\"KV\":{\"Index\":18446744073709551616}}]|KV.Index: expected a non-negative integer, not 18446744073709551616"
             })
     void rejectsInvalidTransactionBody(String json, String text) {
         assertRejected(() -> txn(bytes(json)), text);
+    }
+
+    @Test
+    void decodesListOfNumbersAsBytes() {
+        var ops = txn(bytes("[{\"KV\":{\"Verb\":\"set\",\"Key\":\"k\",\"Value\":[104,0,255,null]}}]"));
+        assertThat(ops.getFirst().kv().value()).containsExactly(104, 0, -1, 0);
     }
 
     /** Some clients send null for map entries that have no value. */
