@@ -1,7 +1,5 @@
 package registry.server.authmethod;
 
-import java.net.URI;
-import java.net.URISyntaxException;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.HashSet;
@@ -10,6 +8,7 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import registry.api.ApiException;
 import registry.api.duration.GoDuration;
+import registry.common.net.GoUrl;
 
 /** The validator that checks an auth method before it is stored. */
 public final class AuthMethodValidator {
@@ -66,8 +65,13 @@ public final class AuthMethodValidator {
                 throw invalid("JWTValidationPubKeys[%d]: %s", i, String.valueOf(e.getMessage()));
             }
         }
-        if (!config.jwksUrl().isEmpty() && !isHttpUrl(config.jwksUrl())) {
-            throw invalid("JWKSURL \"%s\" is not an http or https URL", config.jwksUrl());
+        if (!config.jwksUrl().isEmpty()) {
+            try {
+                JwksCache.request(config.jwksUrl());
+            } catch (IllegalArgumentException e) {
+                throw invalid(
+                        "JWKSURL \"%s\": %s", GoUrl.withoutPassword(config.jwksUrl()), String.valueOf(e.getMessage()));
+            }
         }
         if (!config.jwksCaCert().isEmpty()) {
             try {
@@ -75,15 +79,6 @@ public final class AuthMethodValidator {
             } catch (GeneralSecurityException e) {
                 throw invalid("JWKSCACert is not a PEM-encoded certificate: %s", String.valueOf(e.getMessage()));
             }
-        }
-    }
-
-    private static boolean isHttpUrl(String url) {
-        try {
-            var uri = new URI(url);
-            return uri.getHost() != null && ("http".equals(uri.getScheme()) || "https".equals(uri.getScheme()));
-        } catch (URISyntaxException e) {
-            return false;
         }
     }
 

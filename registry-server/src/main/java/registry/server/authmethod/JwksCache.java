@@ -5,7 +5,7 @@ import com.nimbusds.jose.JWSHeader;
 import com.nimbusds.jose.jwk.AsymmetricJWK;
 import com.nimbusds.jose.jwk.JWK;
 import com.nimbusds.jose.jwk.JWKMatcher;
-import com.nimbusds.jose.jwk.JWKSet;
+import com.nimbusds.jose.util.JSONObjectUtils;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -18,7 +18,9 @@ import java.security.PublicKey;
 import java.security.cert.Certificate;
 import java.text.ParseException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -63,7 +65,8 @@ final class JwksCache {
 
     private static final Logger log = LoggerFactory.getLogger(JwksCache.class);
 
-    private record Fetched(List<JWK> keys, long nanos) {}
+    /** A downloaded key set, with an error message for each key that cannot be parsed. */
+    private record Fetched(List<JWK> keys, List<String> errors, long nanos) {}
 
     private final AuthMethod method;
     private final Clock clock;
@@ -109,7 +112,10 @@ final class JwksCache {
     }
 
     private static boolean anyMatch(Fetched fetched, JWSHeader header, Predicate<PublicKey> test) {
-        JWKMatcher matcher = JWKMatcher.forJWSHeader(header);
+        // Omit the header's certificate thumbprint, which Nimbus would require although it is optional in a key.
+        JWKMatcher matcher = JWKMatcher.forJWSHeader(new JWSHeader.Builder(header.getAlgorithm())
+                .keyID(header.getKeyID())
+                .build());
         for (JWK key : fetched.keys()) {
             if (matcher != null && matcher.matches(key) && key instanceof AsymmetricJWK asymmetric) {
                 try {
@@ -156,7 +162,13 @@ final class JwksCache {
 
     private void fetch() throws InterruptedException {
         try {
-            fetched = new Fetched(JWKSet.parse(download()).getKeys(), clock.nanos());
+            Fetched previous = fetched;
+            Fetched latest = parse(download());
+            fetched = latest;
+            if (!latest.errors().isEmpty()
+                    && (previous == null || !previous.errors().equals(latest.errors()))) {
+                log.warn("skipped unsupported JWKS keys: auth_method={} errors={}", method.name(), latest.errors());
+            }
         } catch (IOException
                 | GeneralSecurityException
                 | ParseException
@@ -173,9 +185,27 @@ final class JwksCache {
         }
     }
 
+    /** Parses a key set. Skips unsupported and invalid keys, as RFC 7517, section 5, recommends. */
+    private Fetched parse(String json) throws ParseException {
+        Map<String, Object>[] entries = JSONObjectUtils.getJSONObjectArray(JSONObjectUtils.parse(json), "keys");
+        if (entries == null) {
+            throw new ParseException("the response has no field \"keys\"", 0);
+        }
+        var keys = new ArrayList<JWK>();
+        var errors = new ArrayList<String>();
+        for (Map<String, Object> entry : entries) {
+            try {
+                keys.add(JWK.parse(entry));
+            } catch (ParseException | RuntimeException e) {
+                errors.add("key %d: %s".formatted(keys.size() + errors.size() + 1, e.getMessage()));
+            }
+        }
+        return new Fetched(keys, errors, clock.nanos());
+    }
+
     private String download()
             throws IOException, GeneralSecurityException, InterruptedException, ExecutionException, TimeoutException {
-        HttpRequest request = request(GoUrl.parse(method.config().jwksUrl()));
+        HttpRequest request = request(method.config().jwksUrl());
         HttpClient client = JdkHttpClients.forServer(request.uri(), sslContext(), ProxyEnvironment.SYSTEM);
         try {
             HttpResponse<String> response = client.sendAsync(
@@ -190,12 +220,26 @@ final class JwksCache {
         }
     }
 
-    /** Unlike Go's client, the JDK's ignores the credentials in a URL, and does not treat a wildcard as loopback. */
-    private static HttpRequest request(GoUrl url) {
+    /**
+     * Returns the request for a JWKS URL.
+     *
+     * @throws IllegalArgumentException with the cause, if the URL cannot be fetched
+     */
+    static HttpRequest request(String jwksUrl) {
+        GoUrl url = GoUrl.parse(jwksUrl);
+        if (!List.of("http", "https").contains(url.scheme()) || url.host().isEmpty()) {
+            throw new IllegalArgumentException("not an http or https URL with a host");
+        }
+        // Unlike Go's client, the JDK's ignores the credentials in a URL, and does not treat a wildcard as loopback.
         String authority = IpAddresses.isAny(url.host())
                 ? IpAddresses.withPort(IpAddresses.loopbackIfAny(url.host()), url.port())
                 : url.authority();
-        var request = HttpRequest.newBuilder(URI.create(url.scheme() + "://" + authority + url.target()));
+        URI uri = URI.create(url.scheme() + "://" + authority + url.target());
+        if (uri.getHost() == null) {
+            throw new IllegalArgumentException("the host is not a valid DNS name; use an IP address, or a name of "
+                    + "ASCII letters, digits, hyphens and dots, without underscores");
+        }
+        var request = HttpRequest.newBuilder(uri);
         String authorization = url.authorization();
         if (authorization != null) {
             request.header("Authorization", authorization);

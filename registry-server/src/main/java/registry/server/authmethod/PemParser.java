@@ -60,7 +60,11 @@ final class PemParser {
     private static PublicKey decodePublicKey(String pem) throws GeneralSecurityException {
         Matcher block = PUBLIC_KEY.matcher(pem);
         if (!block.find()) {
-            throw new InvalidKeyException("expected a PEM block of type PUBLIC KEY or CERTIFICATE");
+            throw new InvalidKeyException(
+                    pem.contains("-----BEGIN RSA PUBLIC KEY-----")
+                            ? "the PEM label RSA PUBLIC KEY is not supported; change the label of a PKIX key to "
+                                    + "PUBLIC KEY, or convert a PKCS #1 key with: openssl rsa -RSAPublicKey_in -pubout"
+                            : "expected a PEM block of type PUBLIC KEY or CERTIFICATE");
         }
         try {
             var encoded = new X509EncodedKeySpec(Base64.getMimeDecoder().decode(block.group(1)));
