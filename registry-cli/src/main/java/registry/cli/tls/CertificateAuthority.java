@@ -20,6 +20,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
+import registry.common.tls.Der;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 
@@ -33,13 +34,9 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
     // The object identifiers of extensions, and the DER tags of their fields (RFC 5280, sections 4.2.1.6 and 4.2.1.10).
     private static final String SUBJECT_ALT_NAME_OID = "2.5.29.17";
     private static final String NAME_CONSTRAINTS_OID = "2.5.29.30";
-    private static final int SEQUENCE = 0x30;
     private static final int DNS_NAME = 0x82;
     private static final int IP_ADDRESS = 0x87;
     private static final int PERMITTED_SUBTREES = 0xa0;
-
-    /** The flag of a DER length in long form. The other bits count the length bytes that follow. */
-    private static final int LONG_LENGTH = 0x80;
 
     /**
      * Creates a self-signed CA.
@@ -54,10 +51,12 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
         if (!domains.isEmpty()) {
             var permitted = new ByteArrayOutputStream();
             for (String domain : domains) {
-                permitted.writeBytes(der(SEQUENCE, dnsName(domain)));
+                permitted.writeBytes(Der.element(Der.SEQUENCE, dnsName(domain)));
             }
             extensions.add(NAME_CONSTRAINTS_OID + ":critical="
-                    + HexFormat.of().formatHex(der(SEQUENCE, der(PERMITTED_SUBTREES, permitted.toByteArray()))));
+                    + HexFormat.of()
+                            .formatHex(Der.element(
+                                    Der.SEQUENCE, Der.element(PERMITTED_SUBTREES, permitted.toByteArray()))));
         }
         PrivateKeyEntry keyEntry = generate(
                 directory,
@@ -94,7 +93,7 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
         }
         for (String address : addresses) {
             alternatives.writeBytes(
-                    der(IP_ADDRESS, InetAddress.getByName(address).getAddress()));
+                    Der.element(IP_ADDRESS, InetAddress.getByName(address).getAddress()));
         }
         return generate(
                 directory,
@@ -106,7 +105,8 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
                 "eku=" + uses,
                 // Set subjectAltName by its OID to bypass keytool's validation. Datacenter names
                 // may contain underscores, and keytool rejects underscores in DNS names.
-                SUBJECT_ALT_NAME_OID + "=" + HexFormat.of().formatHex(der(SEQUENCE, alternatives.toByteArray())));
+                SUBJECT_ALT_NAME_OID + "="
+                        + HexFormat.of().formatHex(Der.element(Der.SEQUENCE, alternatives.toByteArray())));
     }
 
     private static byte[] dnsName(String name) throws IOException {
@@ -114,22 +114,7 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
             throw new IOException(
                     "invalid DNS name \"%s\": expected ASCII, such as the name's xn-- form".formatted(name));
         }
-        return der(DNS_NAME, name.getBytes(StandardCharsets.US_ASCII));
-    }
-
-    private static byte[] der(int tag, byte[] value) {
-        int size = value.length;
-        var encoded = new ByteArrayOutputStream();
-        encoded.write(tag);
-        if (size > 0xff) {
-            encoded.write(LONG_LENGTH | 2);
-            encoded.write(size >> 8);
-        } else if (size > 0x7f) {
-            encoded.write(LONG_LENGTH | 1);
-        }
-        encoded.write(size);
-        encoded.writeBytes(value);
-        return encoded.toByteArray();
+        return Der.element(DNS_NAME, name.getBytes(StandardCharsets.US_ASCII));
     }
 
     /** Generates a key pair and a certificate, which is self-signed if {@code signer} is null. */

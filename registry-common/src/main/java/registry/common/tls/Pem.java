@@ -16,6 +16,7 @@ import java.security.cert.X509Certificate;
 import java.security.spec.ECGenParameterSpec;
 import java.security.spec.ECParameterSpec;
 import java.security.spec.ECPrivateKeySpec;
+import java.security.spec.InvalidParameterSpecException;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -24,7 +25,6 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import registry.common.os.DurableFiles;
-import registry.common.util.ByteArrays;
 
 /**
  * Reads certificates and private keys from PEM files. Other content, such as comments and curve parameters, is ignored.
@@ -40,9 +40,14 @@ final class Pem {
     /** The start of a PKCS#8 key: version 0 and the algorithm identifier rsaEncryption. */
     private static final byte[] RSA_PKCS8_PREFIX = HexFormat.of().parseHex("020100300d06092a864886f70d0101010500");
 
-    private static final int SEQUENCE = 0x30;
-    private static final int OCTETS = 4;
     private static final int VERSION_ELEMENT_BYTES = 3;
+
+    /** A defect of a key that the user can correct. The message contains no key material. */
+    private static final class MalformedKeyException extends GeneralSecurityException {
+        MalformedKeyException(String message) {
+            super(message);
+        }
+    }
 
     private Pem() {}
 
@@ -104,25 +109,49 @@ final class Pem {
             throw new IOException(name + ": " + file + ": no PEM-encoded private key found");
         }
         String body = pem.group("body");
+        String type = pem.group("type");
         // The PKCS#1 and SEC 1 formats mark an encrypted key with a Proc-Type header.
-        if (body.contains("4,ENCRYPTED")) {
-            throw passwordProtected(name, file);
+        if (type.equals("ENCRYPTED ") || body.contains("4,ENCRYPTED")) {
+            throw new IOException(name + ": " + file + ": password-protected keys are not supported");
         }
         try {
             byte[] der = Base64.getMimeDecoder().decode(body);
-            return switch (pem.group("type")) {
-                case "RSA " -> decode("RSA", derElement(SEQUENCE, RSA_PKCS8_PREFIX, derElement(OCTETS, der)));
+            requireMatchingLabel(type, der);
+            return switch (type) {
+                case "RSA " ->
+                    decode("RSA", Der.element(Der.SEQUENCE, RSA_PKCS8_PREFIX, Der.element(Der.OCTET_STRING, der)));
                 case "EC " -> ec(der);
-                case "ENCRYPTED " -> throw passwordProtected(name, file);
                 default -> pkcs8(der);
             };
+        } catch (MalformedKeyException e) {
+            throw new IOException(name + ": " + file + ": " + e.getMessage(), e);
         } catch (GeneralSecurityException | IllegalArgumentException | IndexOutOfBoundsException e) {
             throw new IOException(name + ": " + file + ": not a valid EC, RSA or Ed25519 private key", e);
         }
     }
 
-    private static IOException passwordProtected(String name, Path file) {
-        return new IOException(name + ": " + file + ": password-protected keys are not supported");
+    /** Returns the offset of a key's second field. All three formats are a sequence that starts with a version. */
+    private static int afterVersion(byte[] der) {
+        return Der.contentOffset(der) + VERSION_ELEMENT_BYTES;
+    }
+
+    /**
+     * Rejects a key whose label names another format than its content has.
+     *
+     * @param type the part of the label before {@code PRIVATE KEY}
+     */
+    private static void requireMatchingLabel(String type, byte[] der) throws MalformedKeyException {
+        String actual = switch (der[afterVersion(der)]) {
+            case Der.SEQUENCE -> ""; // The algorithm of PKCS#8
+            case Der.INTEGER -> "RSA "; // The modulus of PKCS#1
+            case Der.OCTET_STRING -> "EC "; // The private key of SEC 1
+            default -> type;
+        };
+        if (!actual.equals(type)) {
+            throw new MalformedKeyException(("the label \"%sPRIVATE KEY\" does not match the key's format; "
+                            + "change it to \"%sPRIVATE KEY\" in the BEGIN and END lines")
+                    .formatted(type, actual));
+        }
     }
 
     private static PrivateKey pkcs8(byte[] der) throws GeneralSecurityException {
@@ -145,22 +174,20 @@ final class Pem {
      * because the JDK supports only one curve for each key length.
      */
     private static PrivateKey ec(byte[] der) throws GeneralSecurityException {
-        // A length above 127 takes a second byte.
-        int sequenceHeaderBytes = der[1] < 0 ? 3 : 2;
-        int keyElement = sequenceHeaderBytes + VERSION_ELEMENT_BYTES;
+        int keyElement = afterVersion(der);
         int length = der[keyElement + 1];
         int bits = Math.min(521, length * 8);
         var curve = AlgorithmParameters.getInstance("EC");
-        curve.init(new ECGenParameterSpec("secp" + bits + "r1"));
+        try {
+            curve.init(new ECGenParameterSpec("secp" + bits + "r1"));
+        } catch (InvalidParameterSpecException e) {
+            throw new MalformedKeyException(("the EC key has %d bytes, but the curves P-256, P-384 and P-521 need 32, "
+                            + "48 and 66; to correct its leading zeros, rewrite the key with: openssl ec -in OLD -out NEW")
+                    .formatted(length));
+        }
         return KeyFactory.getInstance("EC")
                 .generatePrivate(new ECPrivateKeySpec(
                         new BigInteger(1, der, keyElement + 2, length), curve.getParameterSpec(ECParameterSpec.class)));
-    }
-
-    private static byte[] derElement(int tag, byte[]... parts) {
-        byte[] content = ByteArrays.of((Object[]) parts);
-        // 0x82 announces a length of two bytes.
-        return ByteArrays.of((byte) tag, (byte) 0x82, (short) content.length, content);
     }
 
     private static String text(String name, Path file) throws IOException {

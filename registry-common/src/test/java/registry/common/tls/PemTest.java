@@ -6,8 +6,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.KeyPairGenerator;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class PemTest {
     /** A key in the format that {@code openssl ecparam -genkey} writes. */
@@ -64,6 +70,45 @@ class PemTest {
             assertThat(Pem.certificates("cert_file", file)).hasSize(2);
             assertThat(Pem.key("key_file", file).getAlgorithm()).isEqualTo("EC");
         }
+    }
+
+    private Path keyFile(String label, byte[] der) throws IOException {
+        return file("-----BEGIN %1$s-----\n%2$s\n-----END %1$s-----\n"
+                .formatted(label, Base64.getMimeEncoder().encodeToString(der)));
+    }
+
+    private static byte[] sec1(int keyBytes) {
+        var key = new byte[keyBytes];
+        key[keyBytes - 1] = 1;
+        return Der.element(Der.SEQUENCE, Der.element(Der.INTEGER, new byte[] {1}), Der.element(Der.OCTET_STRING, key));
+    }
+
+    @Test
+    void namesCorrectLabelOfMislabeledKey() throws Exception {
+        byte[] pkcs8 = KeyPairGenerator.getInstance("RSA")
+                .generateKeyPair()
+                .getPrivate()
+                .getEncoded();
+        // A PKCS#8 key ends with the PKCS#1 key, after its version, its algorithm and two element headers.
+        byte[] pkcs1 = Arrays.copyOfRange(pkcs8, 26, pkcs8.length);
+        var keys = Map.of("PRIVATE KEY", pkcs8, "RSA PRIVATE KEY", pkcs1, "EC PRIVATE KEY", sec1(32));
+        for (String correct : keys.keySet()) {
+            assertThat(Pem.key("key_file", keyFile(correct, keys.get(correct)))).isNotNull();
+            for (String label : keys.keySet()) {
+                if (!label.equals(correct)) {
+                    assertThatThrownBy(() -> Pem.key("key_file", keyFile(label, keys.get(correct))))
+                            .hasMessageContaining("the label \"%s\" does not match", label)
+                            .hasMessageContaining("change it to \"%s\"", correct);
+                }
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {31, 33, 47, 65})
+    void explainsEcKeyOfWrongLength(int keyBytes) {
+        assertThatThrownBy(() -> Pem.key("key_file", keyFile("EC PRIVATE KEY", sec1(keyBytes))))
+                .hasMessageContainingAll("key_file: ", "the EC key has " + keyBytes + " bytes", "openssl ec");
     }
 
     @Test
