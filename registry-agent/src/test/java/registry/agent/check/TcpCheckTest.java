@@ -25,6 +25,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.ExtendedSSLSession;
+import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLServerSocket;
 import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.Tag;
@@ -217,6 +218,10 @@ class TcpCheckTest {
     private static Certificate handshake(ClientTls tls, String name, ServerSocket server) throws IOException {
         try (var plain = new Socket(server.getInetAddress(), server.getLocalPort());
                 SSLSocket socket = tls.wrap(plain, name)) {
+            // Omit SNI, because a JDK server rejects a name with an underscore.
+            SSLParameters parameters = socket.getSSLParameters();
+            parameters.setServerNames(List.of());
+            socket.setSSLParameters(parameters);
             socket.startHandshake();
             return socket.getSession().getPeerCertificates()[0];
         }

@@ -6,6 +6,7 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -21,18 +22,24 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
+import javax.net.ssl.SNIServerName;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
+import javax.net.ssl.StandardConstants;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 import registry.common.limit.LogRateLimiter;
 import registry.common.net.GoUrl;
+import registry.common.net.IpAddresses;
 
 /**
  * The TLS configuration of an HTTP client: the CAs that it trusts and its client certificate. Changed files are
  * reloaded for the next connection. If the new files are invalid, the last valid ones stay in use.
+ *
+ * <p>A trusted CA stays trusted after it has expired, as it does between agents. The CLI and {@code registry-haproxy}
+ * therefore keep working for as long as the cluster does. Health checks add their own test of the CA's expiry.
  */
 public final class ClientTls {
     /** The default configuration, which trusts the system's CAs and has no client certificate. */
@@ -63,6 +70,17 @@ public final class ClientTls {
     private record Current(List<Optional<FileTime>> version, TlsFiles.Loaded loaded) {}
 
     /**
+     * A host name for the SNI extension. As in Go, any name is accepted and a trailing dot is removed. The JDK's own
+     * SNI support is too strict: it omits names without a dot, and {@code SNIHostName} rejects underscores, which are
+     * common in container names.
+     */
+    private static final class ServerName extends SNIServerName {
+        ServerName(String name) {
+            super(StandardConstants.SNI_HOST_NAME, name.replaceFirst("\\.$", "").getBytes(StandardCharsets.UTF_8));
+        }
+    }
+
+    /**
      * Creates a configuration.
      *
      * @param files the TLS files. Without a CA file, the system's CAs are trusted.
@@ -90,10 +108,13 @@ public final class ClientTls {
      */
     public SSLSocket wrap(Socket plain, String host) throws IOException {
         SSLContext context = load().context();
-        var socket = (SSLSocket) context.getSocketFactory()
-                .createSocket(plain, serverName.isEmpty() ? host : serverName, plain.getPort(), true);
+        String name = serverName.isEmpty() ? host : serverName;
+        var socket = (SSLSocket) context.getSocketFactory().createSocket(plain, name, plain.getPort(), true);
         SSLParameters parameters = socket.getSSLParameters();
         parameters.setEndpointIdentificationAlgorithm("HTTPS");
+        if (!name.isEmpty() && !IpAddresses.isIp(name)) {
+            parameters.setServerNames(List.of(new ServerName(name)));
+        }
         // If certificate verification is off, old TLS versions stay enabled so that health checks
         // can reach old appliances.
         if (verify) {
