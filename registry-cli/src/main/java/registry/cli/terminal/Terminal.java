@@ -11,6 +11,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import registry.api.json.Json;
 import registry.common.os.DurableFiles;
 
@@ -48,10 +50,10 @@ public record Terminal(
 
     /**
      * Prints a line to standard output, terminated by LF on every platform as in Consul. Control characters other than
-     * newlines and tabs are replaced; see {@link #printable}.
+     * tabs and line endings (LF or CRLF) are replaced; see {@link #printable}.
      */
     public void println(String line) {
-        out.print(printable(line, "\n\t") + "\n");
+        out.print(printableLines(line));
         out.flush();
     }
 
@@ -98,12 +100,19 @@ public record Terminal(
                 .toString();
     }
 
+    /** Returns the text and a final LF. A CR is kept only before an LF, where it cannot overwrite a line. */
+    private static String printableLines(String text) {
+        return Stream.of((text + "\n").split("\r\n", -1))
+                .map(part -> printable(part, "\n\t"))
+                .collect(Collectors.joining("\r\n"));
+    }
+
     private static boolean isControl(int c) {
         return Character.isISOControl(c) || Character.getType(c) == Character.FORMAT;
     }
 
     public void printError(String line) {
-        err.print(printable(line, "\n\t") + "\n");
+        err.print(printableLines(line));
         err.flush();
     }
 

@@ -1,12 +1,28 @@
 package registry.cli.terminal;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
 import java.util.Map;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class TerminalTest {
+    @Test
+    void keepsCarriageReturnOnlyAtEndOfLine() {
+        var printed = new ByteArrayOutputStream();
+        var stream = new PrintStream(printed, true, UTF_8);
+        var terminal = new Terminal(System.in, stream, stream, Map.of(), false, false);
+
+        terminal.println("key {\r\n\ta\rb\r\r\n}\r\n");
+        terminal.printError("c\u001b\r\nd\r");
+
+        assertThat(printed.toString(UTF_8)).isEqualTo("key {\r\n\ta?b?\r\n}\r\n\nc?\r\nd\r\n");
+    }
+
     @ParameterizedTest
     @CsvSource({
         "/bin/bash, /bin/bash",
