@@ -16,7 +16,6 @@ const sections = {
     'Consistency': 'concepts/consistency',
     'Sessions and locks': 'concepts/sessions',
     'Security model': 'concepts/security',
-    'How HAProxy is updated': 'concepts/haproxy',
     'Glossary': 'concepts/glossary',
   },
   'Guides': {

@@ -26,7 +26,7 @@ export const haproxyPage = {
     title: () => 'HAProxy',
     watches: () => [HAPROXY_REPORTS],
     View: ({search}) => html`
-        <${PageHeader} title="HAProxy" docs="concepts/haproxy.md"/>
+        <${PageHeader} title="HAProxy" docs="reference/haproxy.md"/>
         <${ListResult} result=${reportsResult()} items="HAProxy reports" resource="key"
             name=${REPORT_PREFIX} empty=${html`<${NoReports}/>`}>
             ${reports => reports.map(report =>
