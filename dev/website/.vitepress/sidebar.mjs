@@ -28,7 +28,6 @@ const sections = {
       'Set up HAProxy': 'guides/haproxy-setup',
       'Route by host and path': 'guides/haproxy-routing',
       'Configure HTTPS and TLS': 'guides/haproxy-tls',
-      'Restrict access': 'guides/haproxy-access',
       'Select instances and backups': 'guides/haproxy-instances',
       'Configure health checks': 'guides/haproxy-health-checks',
       'Deploy with zero downtime': 'guides/deployments',

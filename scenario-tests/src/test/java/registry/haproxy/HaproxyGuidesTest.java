@@ -79,7 +79,7 @@ final class HaproxyGuidesTest extends ControllerFixture {
         try (var shop = new BackendServer("shop")) {
             registry.put("web", "s", "127.0.0.1", shop.port());
             int port = port(
-                    follow(Recipe.of("haproxy-access.md", "Limit request rates").getFirst())
+                    follow(Recipe.of("haproxy-recipes.md", "Limit request rates").getFirst())
                             .frontends()
                             .getFirst()
                             .bind());
@@ -114,7 +114,7 @@ final class HaproxyGuidesTest extends ControllerFixture {
     void basicAuthenticationAdmitsOnlyTheCorrectPassword() throws Exception {
         // The output of "openssl passwd -6 -salt salt secret".
         String hash = "$6$salt$egUxKNxDs8kPfh8iPMNcosMhb2eWah6d3R44JDm5Rj/j/XWR5E33QPd0YmHXoDHOIDR6kL5D3JcQcz0O8FHE00";
-        Recipe recipe = Recipe.of("haproxy-access.md", Recipe.BASIC_AUTH).getFirst();
+        Recipe recipe = Recipe.of("haproxy-recipes.md", Recipe.BASIC_AUTH).getFirst();
         writeCertificate();
         try (var admin = new BackendServer("admin")) {
             registry.put("web", "a", "127.0.0.1", admin.port());
@@ -131,7 +131,7 @@ final class HaproxyGuidesTest extends ControllerFixture {
     @Test
     void rejectsBodyAboveTheSizeLimit() throws Exception {
         int port = serve(
-                Recipe.of("haproxy-access.md", "Limit the request body size").getFirst());
+                Recipe.of("haproxy-recipes.md", "Limit the request body size").getFirst());
         assertThat(curl("-H", "Content-Length: 10485761", "http://127.0.0.1:" + port))
                 .endsWith(" 413");
     }
