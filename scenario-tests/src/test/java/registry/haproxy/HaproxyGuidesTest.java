@@ -78,11 +78,11 @@ final class HaproxyGuidesTest extends ControllerFixture {
     void rateLimitRejectsOnlyTheClientThatExceedsIt() throws Exception {
         try (var shop = new BackendServer("shop")) {
             registry.put("web", "s", "127.0.0.1", shop.port());
-            int port = port(
-                    follow(Recipe.of("haproxy-recipes.md", "Limit request rates").getFirst())
-                            .frontends()
-                            .getFirst()
-                            .bind());
+            int port = port(follow(Recipe.of("haproxy-recipes.md", "Limit request rates")
+                            .getFirst())
+                    .frontends()
+                    .getFirst()
+                    .bind());
             await().pollInSameThread()
                     .pollInterval(Duration.ofMillis(1))
                     .until(() -> httpGet(port, "x", "/").startsWith("HTTP/1.1 429"));
