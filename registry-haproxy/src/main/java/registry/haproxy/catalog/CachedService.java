@@ -193,7 +193,7 @@ final class CachedService {
         return copy;
     }
 
-    /** Returns a value that changes whenever a response can have changed what HAProxy should serve. */
+    /** Returns a value to compare before and after a response, to detect a possible change of the desired state. */
     List<Object> summary(Instant now) {
         return List.of(lastKnown(now), critical, emptySince == null);
     }

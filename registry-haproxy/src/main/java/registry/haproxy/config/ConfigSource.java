@@ -9,8 +9,8 @@ import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
- * The settings of the configuration file and its template that are accepted or refused as a whole. The others always
- * come from the file: those for the agents, which include the token, and those that need a restart.
+ * The settings of the configuration file and its template that are accepted or rejected as a whole. The agent settings,
+ * including the token, and the settings that need a restart are excluded and always come from the file.
  *
  * @param services the configured services, without the published ones
  */

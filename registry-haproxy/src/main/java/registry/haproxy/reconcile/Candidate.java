@@ -36,7 +36,7 @@ record Candidate(
     record Obstacle(@Nullable String reason) {}
 
     /**
-     * Returns what keeps the edit from being tried, or null if nothing does.
+     * Returns the reason why the edit cannot be tried yet, or null if it can be.
      *
      * @param views the views of the edit's services
      */

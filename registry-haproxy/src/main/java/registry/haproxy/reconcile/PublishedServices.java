@@ -77,7 +77,7 @@ public final class PublishedServices {
 
     private volatile ControllerConfig effectiveConfig;
 
-    /** Whether {@link #listed} has all matches of the rules, and not only those that HAProxy runs. */
+    /** Whether {@link #listed} has every service that matches a rule, not only the ones that HAProxy serves. */
     private volatile boolean hasAllMatches;
 
     private volatile boolean isListed;

@@ -86,7 +86,7 @@ final class Renderers {
                 .orElseGet(() -> new ConfigRenderer(config, haproxy));
     }
 
-    /** Removes those of the joining services that are still waiting for a query, with their backup datacenters. */
+    /** Removes each joining service whose queries are still pending, together with its backup datacenter. */
     private ControllerConfig withoutUnanswered(ControllerConfig config, Set<String> joining) {
         List<ServiceConfig> services = config.services().stream()
                 .filter(service -> joining.contains(service.key()))
