@@ -1,7 +1,7 @@
 #!/bin/sh
 # Saves data directories of this version, so that later versions can be tested against them. Starts a server and a
-# client agent from target/registry, writes sample data, and kills both. Their data directories and API responses go to
-# it-tests/src/test/resources/data/VERSION. Requires curl and user namespaces.
+# client agent from target/registry, writes sample data, restarts the server, and kills both. Their data directories and
+# API responses go to it-tests/src/test/resources/data/VERSION. Requires curl and user namespaces.
 set -eu
 
 to=$PWD/it-tests/src/test/resources/data/${1:?usage: dev/test/keep-data.sh VERSION}
@@ -27,9 +27,13 @@ get() { # PORT PATH FILE
     curl -sS -g --fail-with-body -H "X-Consul-Token: $token" "http://127.0.0.1:$1/v1/$2" >"$to/answers/$3.json"
 }
 id() { sed 's/.*"ID":"\([^"]*\)".*/\1/'; }
+server() { # ARGUMENTS...
+    agent server 11111111-1111-1111-1111-111111111111 8600 -server -bootstrap-expect=1 \
+        -hcl='acl { enabled = true tokens { initial_management = "'$token'" } }' "$@"
+}
 
-agent server 11111111-1111-1111-1111-111111111111 8600 -server -bootstrap-expect=1 \
-    -hcl='raft_snapshot_bytes = 2000 acl { enabled = true tokens { initial_management = "'$token'" } }'
+server -hcl='raft_snapshot_bytes = 2000'
+first_server=$!
 agent client 22222222-2222-2222-2222-222222222222 8610 -retry-join=127.0.0.1:8602 \
     -hcl='acl { enabled = true tokens { agent = "'$token'" config_file_service_registration = "'$token'" } }' \
     -hcl='service { name = "cache" check { id = "cachettl" ttl = "876000h" } }'
@@ -63,6 +67,15 @@ until curl -s "http://127.0.0.1:8600/v1/health/node/old-client" | grep -q serfHe
 } >/dev/null
 
 until curl -s http://127.0.0.1:8600/v1/health/service/db | grep -q moving; do sleep 0.2; done
+
+# End the log with what a new term and a session renewal write. No snapshot may cover these entries.
+kill -9 "$first_server"
+wait "$first_server" 2>/dev/null || :
+pids=${pids#" $first_server"}
+server
+until curl -s http://127.0.0.1:8600/v1/health/service/db | grep -q moving; do sleep 0.2; done
+send PUT 8600 "session/renew/$held" '' >/dev/null
+
 for path in catalog/nodes catalog/services catalog/service/web catalog/service/printer health/node/external 'kv/?recurse' session/list query \
     operator/autopilot/configuration acl/policies acl/roles acl/tokens; do
     get 8600 "$path" "$(printf '%s' "$path" | tr '/?' '__')"

@@ -14,10 +14,9 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.FieldSource;
 import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 
@@ -29,6 +28,9 @@ import registry.it.fixture.AgentProcess;
  * <p>When the storage format changes, run {@code dev/test/keep-data.sh} to add a fixture. Never remove a fixture.
  */
 final class EarlierDataIT {
+    /** The fixtures. The log of 906e38edb ends with the session commands 9 and 7, which no server proposes. */
+    static final List<String> VERSIONS = List.of("0.9.0", "906e38edb");
+
     private static final String TOKEN = "33333333-3333-3333-3333-333333333333";
     private static final String READ_ONLY_POLICY = "00000000-0000-0000-0000-000000000002";
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -114,12 +116,12 @@ final class EarlierDataIT {
     }
 
     @ParameterizedTest
-    @CsvSource("0.9.0, old-server, 11111111-1111-1111-1111-111111111111")
-    void serverKeepsItsState(String version, String name, String id) throws Exception {
+    @FieldSource("VERSIONS")
+    void serverKeepsItsState(String version) throws Exception {
         Path data = unpack(version, "server");
         try (AgentProcess agent = AgentProcess.agent()
-                .with("node_name", name)
-                .with("node_id", id)
+                .with("node_name", "old-server")
+                .with("node_id", "11111111-1111-1111-1111-111111111111")
                 .with("acl", Map.of("enabled", true, "tokens", Map.of("default", TOKEN)))
                 .dataDir(data)
                 .start()) {
@@ -145,9 +147,10 @@ final class EarlierDataIT {
         }
     }
 
-    @Test
-    void clientAgentKeepsItsServicesAndChecks() throws Exception {
-        Path data = unpack("0.9.0", "client");
+    @ParameterizedTest
+    @FieldSource("VERSIONS")
+    void clientAgentKeepsItsServicesAndChecks(String version) throws Exception {
+        Path data = unpack(version, "client");
         AgentPorts ports = AgentPorts.free();
         var fileCheck = Map.of("id", "cachettl", "ttl", "876000h");
         try (AgentProcess client = AgentProcess.agent()
@@ -163,11 +166,11 @@ final class EarlierDataIT {
             await().until(() -> client.log().contains("agent started"));
             assertPreserved(
                     "services",
-                    recordedResponse("0.9.0", "client_services"),
+                    recordedResponse(version, "client_services"),
                     currentResponse(client, "agent/services"),
                     "");
             assertPreserved(
-                    "checks", recordedResponse("0.9.0", "client_checks"), currentResponse(client, "agent/checks"), "");
+                    "checks", recordedResponse(version, "client_checks"), currentResponse(client, "agent/checks"), "");
             try (AgentProcess server = AgentProcess.agent().ports(ports).start()) {
                 await().until(() ->
                         currentResponse(server, "health/service/db").toString().contains("moving"));
