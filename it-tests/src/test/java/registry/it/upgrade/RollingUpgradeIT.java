@@ -107,17 +107,8 @@ final class RollingUpgradeIT {
         });
     }
 
-    private static void register(AgentProcess agent, byte[] node) throws Exception {
-        assertThat(agent.client()
-                        .put("/v1/catalog/register", node, REQUEST_TIMEOUT)
-                        .isOk())
-                .isTrue();
-    }
-
-    private static String readExternalNode(AgentProcess server) throws Exception {
-        return server.client()
-                .get("/v1/catalog/node/ext?stale", REQUEST_TIMEOUT)
-                .text();
+    private static JsonNode localEntries(AgentProcess server) throws Exception {
+        return server.getJson("/v1/kv/upgrade/?recurse&stale");
     }
 
     /** Transfers leadership to the server with the given name, and waits until it is the leader. */
@@ -163,17 +154,10 @@ final class RollingUpgradeIT {
                             .put("/v1/agent/service/register", service, REQUEST_TIMEOUT)
                             .isOk())
                     .isTrue();
-            byte[] external = """
-                    {"Node":"ext","Address":"10.0.0.9","Locality":{"Region":"eu","Zone":"a"}}\
-                    """.getBytes(UTF_8);
             List<Integer> written;
             try (var writer = new Writer(client.client())) {
                 for (AgentProcess server : List.of(first, second, third)) {
                     writer.awaitMore(20);
-                    if (server == third) {
-                        transferLeadership(second, "s2");
-                        register(second, external);
-                    }
                     server.kill();
                     server.command(Launcher.registry());
                     server.restart();
@@ -182,13 +166,9 @@ final class RollingUpgradeIT {
                 writer.awaitMore(20);
                 written = writer.stop();
             }
-            // Repeat the external node's registration, which was first applied while the servers ran different
-            // versions. All servers must end up with the same entry, including its indexes.
-            register(third, external);
-            for (AgentProcess server : List.of(first, second, third)) {
-                await().untilAsserted(() -> assertThat(readExternalNode(server))
-                        .contains("\"Locality\":{\"Region\":\"eu\",\"Zone\":\"a\"}")
-                        .isEqualTo(readExternalNode(third)));
+            // The servers applied the writes while they ran different versions, and must agree on every index.
+            for (AgentProcess server : List.of(first, second)) {
+                await().untilAsserted(() -> assertThat(localEntries(server)).isEqualTo(localEntries(third)));
             }
             client.kill();
             client.command(Launcher.registry());
@@ -209,7 +189,7 @@ final class RollingUpgradeIT {
 
     /**
      * Each server is upgraded and later downgraded, and then leads for longer than a session lasts. Leadership thus
-     * passes in both directions between the versions, of which only the previous one may store renewals.
+     * passes in both directions between the versions.
      */
     @Test
     void sessionsLastAsLongAsTheyAreRenewedDuringUpgradeAndDowngrade() throws Exception {

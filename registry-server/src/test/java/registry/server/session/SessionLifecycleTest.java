@@ -37,7 +37,7 @@ class SessionLifecycleTest {
         setCheck("y", "disk", "passing");
     }
 
-    /** In the log of an earlier version, the leader can propose an expiry while a renewal is ahead of it. */
+    /** A stored log can contain a renewal, followed by an expiry that was proposed without knowledge of it. */
     @Test
     void expiryEndsOnlySessionsThatAreStillDue() {
         String renewed = create("'TTL':'10s'");
