@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,14 +29,6 @@ import registry.server.state.StateStore;
 /** ACL tokens, policies and roles, and their replication from the primary datacenter. */
 public final class AclFeature implements Feature {
     private static final Logger log = LoggerFactory.getLogger(AclFeature.class);
-
-    /**
-     * The holder of this server's ACL replicator. The replicator is null unless the server is in a secondary
-     * datacenter.
-     */
-    private static final class Replication {
-        volatile @Nullable AclReplicator replicator;
-    }
 
     /**
      * The period until the next election or restore. The initial management token is created only at its start, so that
@@ -117,18 +110,19 @@ public final class AclFeature implements Feature {
 
     /** Starts replicating ACLs from the primary datacenter. */
     public static void startReplication(ServerContext server, PrimaryDatacenter primary) {
-        replication(server).replicator = new AclReplicator(
+        Supplier<AclReplicator> factory = () -> new AclReplicator(
                 server.config().datacenter(),
                 primary,
                 server.store(),
                 server.internalProposer(),
                 server.consensus()::isReadyLeader,
                 server.clock());
+        server.components().get(AclReplicator.class, factory);
     }
 
     /** Returns the server's replicator, or null unless this is a secondary datacenter. */
     public static @Nullable AclReplicator replicator(ServerContext server) {
-        return replication(server).replicator;
+        return server.components().find(AclReplicator.class);
     }
 
     /**
@@ -149,10 +143,6 @@ public final class AclFeature implements Feature {
                                 config.acl().trustsMembers() || peer.name().equals(config.nodeName())))
                         .toList(),
                 clock);
-    }
-
-    private static Replication replication(ServerContext server) {
-        return server.components().get(Replication.class, Replication::new);
     }
 
     /**

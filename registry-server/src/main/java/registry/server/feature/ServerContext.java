@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import registry.common.identity.MembershipView;
 import registry.common.task.Clock;
 import registry.rpc.ServerClient;
@@ -50,11 +51,16 @@ public record ServerContext(
     public static final class Components {
         private final Map<Class<?>, Object> instances = new HashMap<>();
 
+        /** Returns the shared instance of a type, or null if {@link #get} has not created one. */
+        public synchronized <T> @Nullable T find(Class<T> type) {
+            return type.cast(instances.get(type));
+        }
+
         /** Returns the shared instance of a type. The first call creates it with {@code factory}. */
         public synchronized <T> T get(Class<T> type, Supplier<T> factory) {
             // Do not use computeIfAbsent here. The factory may call this method for another
             // component, and HashMap does not allow such a nested update.
-            T instance = type.cast(instances.get(type));
+            T instance = find(type);
             if (instance == null) {
                 instance = factory.get();
                 instances.put(type, instance);
