@@ -6,6 +6,7 @@ import com.alipay.sofa.jraft.storage.RaftMetaStorage;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.util.ByteArrays;
@@ -25,7 +26,7 @@ final class HardState implements RaftMetaStorage {
     private volatile long termStartNanos = System.nanoTime();
     private volatile PeerId vote = PeerId.emptyPeer();
     private volatile Runnable onTerm = () -> {};
-    private volatile Runnable onElection = () -> {};
+    private volatile Consumer<PeerId> onVote = _ -> {};
 
     HardState(NodeStore store) {
         this.store = store;
@@ -51,9 +52,9 @@ final class HardState implements RaftMetaStorage {
         onTerm = listener;
     }
 
-    /** Sets the listener that runs when this server becomes a candidate. */
-    void onElection(Runnable listener) {
-        onElection = listener;
+    /** Sets the listener that runs when this server has voted. It receives the candidate. */
+    void onVote(Consumer<PeerId> listener) {
+        onVote = listener;
     }
 
     @Override
@@ -94,8 +95,6 @@ final class HardState implements RaftMetaStorage {
     public boolean setTermAndVotedFor(long newTerm, PeerId peer) {
         byte[] name = peer.isEmpty() ? new byte[0] : peer.toString().getBytes(StandardCharsets.UTF_8);
         store.put(NodeStore.META, KEY, ByteArrays.of(newTerm, name), true);
-        // When JRaft votes for another server, it stores the new term and the vote in separate calls. If a single call
-        // sets both a new term and a vote, this server has therefore become a candidate and voted for itself.
         boolean isNewTerm = newTerm > term;
         term = newTerm;
         vote = peer.copy();
@@ -104,11 +103,9 @@ final class HardState implements RaftMetaStorage {
             log.debug("entering new term: term={}", newTerm);
             onTerm.run();
         }
-        if (isNewTerm && !peer.isEmpty()) {
-            log.debug("entering candidate state: term={}", newTerm);
-            onElection.run();
-        } else if (!peer.isEmpty()) {
+        if (!peer.isEmpty()) {
             log.debug("vote recorded: term={} candidate={}", newTerm, peer.getIp());
+            onVote.accept(peer);
         }
         return true;
     }

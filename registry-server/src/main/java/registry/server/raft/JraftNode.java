@@ -147,7 +147,11 @@ public final class JraftNode implements AutoCloseable {
                 listener);
         storage.hardState()
                 .onTerm(() -> RaftTimers.onTermStarted(node.getNodeId().toString()));
-        storage.hardState().onElection(listener::electionStarted);
+        storage.hardState().onVote(candidate -> {
+            if (candidate.equals(self)) {
+                listener.electionStarted();
+            }
+        });
         NodeManager.getInstance().addAddress(self.getEndpoint());
         String name = node.getNodeId().toString();
         RaftTimers.register(
