@@ -41,6 +41,12 @@ public final class HeapMonitor {
      */
     public static final String ADVICE = "add memory, or raise REGISTRY_HEAP if memory is free";
 
+    /** The fraction of a heap above which servers limit new keys, sessions and prepared queries. */
+    public static final double LOW_FRACTION = 0.625;
+
+    /** The fraction of a heap above which servers limit the catalog too. */
+    public static final double FULL_FRACTION = 0.75;
+
     /** The part of the heap that the collector needs for new objects and for copying. */
     private static final long RESERVE_BYTES = 24 << 20;
 

@@ -97,7 +97,7 @@ final class HeapReporter {
         long state = stateBytes;
         Measurement earlier = heap.lastMeasurement();
         // Detects the memory that the estimate misses.
-        heap.checkExceeds(max / 4 * 3);
+        heap.checkExceeds((long) (max * HeapMonitor.FULL_FRACTION));
         Measurement latest = heap.lastMeasurement();
         // Another thread may have measured at any time since the last call. The size of the state
         // at that time is known only if it has hardly changed.
@@ -113,7 +113,7 @@ final class HeapReporter {
         if (hasChanged && Math.max(used, unmeasured.usedBytes(state)) <= max / 2) {
             discardMeasurement();
         } else if (hasChanged || used > max / 2) {
-            boolean isUrgent = hasChanged || used > max / 8 * 5;
+            boolean isUrgent = hasChanged || used > max * HeapMonitor.LOW_FRACTION;
             int factor = isUrgent ? HeapMonitor.PAUSE_FACTOR : RELAXED_PAUSE_FACTOR;
             if (heap.isOutdated(reported, factor)) {
                 use(heap.collect(), state);

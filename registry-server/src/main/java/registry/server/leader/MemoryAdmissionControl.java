@@ -73,8 +73,8 @@ public final class MemoryAdmissionControl implements Proposer, HeapAdmission {
         long thresholdBytes(long maxBytes) {
             return switch (this) {
                 case NORMAL -> 0;
-                case LOW -> maxBytes / 8 * 5;
-                case FULL -> maxBytes / 4 * 3;
+                case LOW -> (long) (maxBytes * HeapMonitor.LOW_FRACTION);
+                case FULL -> (long) (maxBytes * HeapMonitor.FULL_FRACTION);
             };
         }
     }

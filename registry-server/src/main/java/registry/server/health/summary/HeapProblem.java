@@ -53,7 +53,7 @@ final class HeapProblem {
                                 State.DEGRADED,
                                 "",
                                 "A server is running out of memory",
-                                usage + ", and new keys will be rejected above 62.5%")
+                                usage + ", and new keys will be rejected above " + 100 * HeapMonitor.LOW_FRACTION + "%")
                         .withSymptoms(List.of(RISK));
         return Optional.of(problem.withAdvice(advice).withNodes(names));
     }
