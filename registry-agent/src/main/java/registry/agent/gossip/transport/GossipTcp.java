@@ -73,8 +73,8 @@ public final class GossipTcp extends BasicTCP {
     /** Large enough to send a typical message together with its length. */
     private static final int OUTPUT_BUFFER_BYTES = 8 << 10;
 
-    /** The time allowed for reading a message body once its length has arrived. Tests reduce it. */
-    volatile long readTimeoutMillis = 10_000;
+    /** The time allowed for reading a message body once its length has arrived. */
+    private static final long READ_TIMEOUT_MILLIS = 10_000;
 
     private final ClientQuota largeMessages = MemoryBudget.AUXILIARY.newQuota();
 
@@ -152,6 +152,7 @@ public final class GossipTcp extends BasicTCP {
      */
     @Override
     public @Nullable Object down(Message message) {
+        // Simulates the partitions of "registry test-cluster". Any other agent drops nothing.
         if (message.getDest() instanceof IpAddress to && DropList.drops(to.getPort())) {
             return null;
         }
@@ -247,7 +248,7 @@ public final class GossipTcp extends BasicTCP {
         // peer reports that address itself and could forge it.
         var stream = (DataInputStream) in;
         var readDone = new CompletableFuture<@Nullable Void>();
-        readDone.orTimeout(readTimeoutMillis, TimeUnit.MILLISECONDS).exceptionally(timeout -> {
+        readDone.orTimeout(READ_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS).exceptionally(timeout -> {
             Util.close(stream);
             return null;
         });

@@ -16,7 +16,6 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
-import java.net.SocketException;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -38,6 +37,7 @@ import org.jgroups.stack.Protocol;
 import org.jgroups.util.ByteArrayDataOutputStream;
 import org.jgroups.util.SizeStreamable;
 import org.jgroups.util.Util;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -199,25 +199,24 @@ class GossipTcpTest {
         }
     }
 
+    /** Waits for the read timeout of ten seconds. Only the large message counts against the memory quota. */
     @Test
+    @Tag("verify")
     void closesConnectionWhenMessageIsIncomplete() throws Exception {
         var address = new InetSocketAddress(LOOPBACK, freePort());
-        try (var watcher = open(address, new CompletableFuture<>())) {
-            tcp(watcher).readTimeoutMillis = 100;
-            for (int length : new int[] {100, 100_000}) {
-                try (var slow = new Socket(address.getAddress(), address.getPort())) {
-                    slow.setSoTimeout(30_000);
-                    sendConnectionHeader(slow, new IpAddress("10.9.0.1", 8301));
-                    var out = new DataOutputStream(slow.getOutputStream());
-                    out.writeInt(length);
-                    try {
-                        out.write(new byte[length - 1]);
-                        assertThat(slow.getInputStream().readAllBytes()).hasSizeLessThan(100);
-                    } catch (SocketException reset) {
-                        // The node closed the connection before it had read all the bytes, which
-                        // causes a TCP reset instead of an end of stream.
-                    }
-                }
+        try (var _ = open(address, new CompletableFuture<>());
+                var small = new Socket(address.getAddress(), address.getPort());
+                var large = new Socket(address.getAddress(), address.getPort())) {
+            for (Socket slow : List.of(small, large)) {
+                int length = slow.equals(small) ? 100 : 100_000;
+                sendConnectionHeader(slow, new IpAddress("10.9.0.1", slow.getLocalPort()));
+                var out = new DataOutputStream(slow.getOutputStream());
+                out.writeInt(length);
+                out.write(new byte[length - 1]);
+            }
+            for (Socket slow : List.of(small, large)) {
+                slow.setSoTimeout(30_000);
+                assertThat(slow.getInputStream().readAllBytes()).hasSizeLessThan(100);
             }
         }
     }
