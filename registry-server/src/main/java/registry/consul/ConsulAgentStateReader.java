@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
 import registry.common.os.DurableFiles;
+import registry.common.os.TextFiles;
 
 /**
  * The services and checks that were registered through a Consul agent's API. Consul stores each registration as a JSON
@@ -42,7 +43,7 @@ public record ConsulAgentStateReader(List<ObjectNode> services, List<ObjectNode>
     public static Optional<String> nodeId(Path dataDir) throws IOException {
         Path file = dataDir.resolve(NODE_ID);
         return Files.exists(file)
-                ? Optional.of(Files.readString(file).strip()).filter(id -> !id.isEmpty())
+                ? Optional.of(TextFiles.read(file).strip()).filter(id -> !id.isEmpty())
                 : Optional.empty();
     }
 

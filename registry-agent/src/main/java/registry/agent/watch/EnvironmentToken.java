@@ -1,13 +1,13 @@
 package registry.agent.watch;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.os.DurableFiles;
+import registry.common.os.TextFiles;
 
 /**
  * The ACL token in the agent's environment, for watches that have no token of their own. As in Consul's API client,
@@ -31,8 +31,7 @@ final class EnvironmentToken {
      */
     String load() {
         try {
-            String content =
-                    file.isEmpty() ? "" : Files.readString(Path.of(file)).strip();
+            String content = file.isEmpty() ? "" : TextFiles.read(Path.of(file)).strip();
             if (!content.isEmpty()) {
                 token = content;
             }

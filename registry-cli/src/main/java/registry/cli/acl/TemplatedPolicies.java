@@ -3,7 +3,6 @@ package registry.cli.acl;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,6 +19,7 @@ import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
 import registry.common.hcl.HclParser;
+import registry.common.os.TextFiles;
 
 /**
  * The {@code registry acl templated-policy} subcommands, and the flags that attach templated policies to tokens and
@@ -124,7 +124,7 @@ public final class TemplatedPolicies {
 
     /** Reads blocks of the form {@code TemplatedPolicy "TEMPLATE" { Name = "NAME" }}. */
     private static List<TemplatedPolicy> inFile(String file) throws IOException {
-        String text = Files.readString(Path.of(file));
+        String text = TextFiles.read(Path.of(file));
         JsonNode root;
         try {
             root = text.stripLeading().startsWith("{")

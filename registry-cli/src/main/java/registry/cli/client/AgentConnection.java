@@ -11,7 +11,6 @@ import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Base64;
@@ -35,6 +34,7 @@ import registry.common.net.GoUrl;
 import registry.common.net.IpAddresses;
 import registry.common.os.DurableFiles;
 import registry.common.os.SystemError;
+import registry.common.os.TextFiles;
 import registry.common.tls.ClientTls;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
@@ -124,8 +124,7 @@ public final class AgentConnection implements AutoCloseable {
                 ? setting("token-file", "CONSUL_HTTP_TOKEN_FILE")
                 : flags.get("token-file");
         try {
-            String content =
-                    file.isEmpty() ? "" : Files.readString(Path.of(file)).strip();
+            String content = file.isEmpty() ? "" : TextFiles.read(Path.of(file)).strip();
             return content.isEmpty() ? setting("token", "CONSUL_HTTP_TOKEN") : content;
         } catch (IOException e) {
             throw new CommandException(

@@ -27,6 +27,7 @@ import registry.api.json.Json;
 import registry.common.acl.Authorizer;
 import registry.common.acl.ResolvedToken;
 import registry.common.acl.Rule;
+import registry.common.os.TextFiles;
 import registry.common.task.Clock;
 import registry.rpc.ServerRequest;
 import registry.server.state.Keys;
@@ -103,7 +104,7 @@ public final class AclRequestParser {
             return new AclOp.Bootstrap(
                     newManagementToken(secret, "Bootstrap Token (Global Management)"),
                     Files.exists(resetFile)
-                            ? Long.parseLong(Files.readString(resetFile).strip())
+                            ? Long.parseLong(TextFiles.read(resetFile).strip())
                             : 0);
         } catch (IOException | NumberFormatException e) {
             throw ApiException.rejected(
