@@ -3,12 +3,13 @@ package registry.cli.testcluster;
 import java.io.IOException;
 import java.time.Duration;
 import registry.api.duration.GoDuration;
+import registry.common.task.ExponentialBackoff;
 
 /** The time by which a control command must have taken effect. */
 final class Deadline {
     static final Duration DEFAULT_TIMEOUT = Duration.ofMinutes(3);
 
-    private static final int MAX_POLL_INTERVAL_MILLIS = 20;
+    private static final ExponentialBackoff POLL_BACKOFF = new ExponentialBackoff(1, 20);
 
     private final Duration timeout;
     private final long startNanos = System.nanoTime();
@@ -48,7 +49,7 @@ final class Deadline {
      * @throws ControlException with the last reason, if the deadline passes
      */
     <T> T retry(Attempt<T> attempt) throws InterruptedException {
-        for (int delayMillis = 1; ; delayMillis = Math.min(2 * delayMillis, MAX_POLL_INTERVAL_MILLIS)) {
+        for (int failures = 1; ; failures++) {
             try {
                 return attempt.run();
             } catch (IOException notYet) {
@@ -58,7 +59,7 @@ final class Deadline {
                             "timed out after %s: %s".formatted(GoDuration.format(timeout), notYet.getMessage()));
                 }
             }
-            Thread.sleep(delayMillis);
+            Thread.sleep(POLL_BACKOFF.delayMillis(failures));
         }
     }
 }

@@ -20,6 +20,7 @@ import registry.common.encryption.Handshake;
 import registry.common.encryption.HandshakeRejectedException;
 import registry.common.encryption.Keyring;
 import registry.common.harness.DropList;
+import registry.common.task.ExponentialBackoff;
 
 /**
  * A dialer that maintains one connection to a peer. Whenever the connection is lost, the dialer reconnects with
@@ -46,7 +47,7 @@ public final class PeerDialer implements AutoCloseable {
     private final String peerId;
     private final Protocol protocol;
     private final Supplier<@Nullable InetSocketAddress> address;
-    private final long maxReconnectDelayMillis;
+    private final ExponentialBackoff reconnectBackoff;
     private final Semaphore wake = new Semaphore(0);
     private volatile @Nullable PeerConnection current;
     private volatile boolean closed;
@@ -65,7 +66,7 @@ public final class PeerDialer implements AutoCloseable {
         this.peerId = peerId;
         this.protocol = protocol;
         this.address = address;
-        this.maxReconnectDelayMillis = maxReconnectDelayMillis;
+        this.reconnectBackoff = new ExponentialBackoff(MIN_RECONNECT_DELAY_MILLIS, maxReconnectDelayMillis);
         Thread.ofVirtual().name("transport-dial").start(this::loop);
     }
 
@@ -124,7 +125,7 @@ public final class PeerDialer implements AutoCloseable {
                 wake.tryAcquire(
                         delayMillis / 2 + ThreadLocalRandom.current().nextLong(delayMillis), TimeUnit.MILLISECONDS);
                 wake.drainPermits();
-                delayMillis = Math.min(maxReconnectDelayMillis, delayMillis * 2);
+                delayMillis = reconnectBackoff.nextMillis(delayMillis);
             }
             closeConnection();
         } catch (InterruptedException e) {

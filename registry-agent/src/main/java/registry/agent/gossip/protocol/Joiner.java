@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.function.Predicate;
 import registry.agent.gossip.member.MemberRecord;
 import registry.common.identity.MembershipView.State;
+import registry.common.task.ExponentialBackoff;
 
 /**
  * The part of {@link MembershipProtocol} that decides when to contact the seeds. It keeps doing so after the node has
@@ -49,6 +50,7 @@ final class Joiner {
     private final LocalClock clock;
     private final Dissemination dissemination;
     private final long retryIntervalMillis;
+    private final ExponentialBackoff delays;
     private final Backoff lookup = new Backoff();
     private Map<Seed, Backoff> seeds = Map.of();
     private long lastRequestAt = LocalClock.LONG_AGO;
@@ -63,10 +65,9 @@ final class Joiner {
         private boolean isTableDeferred;
 
         void onAttempt() {
-            long limit = Math.max(retryIntervalMillis, MAX_ISOLATED_BACKOFF_MILLIS);
             lastAttemptAt = clock.now();
             isPending = true;
-            millis = Math.clamp(2 * millis, INITIAL_BACKOFF_MILLIS, limit);
+            millis = delays.nextMillis(millis);
         }
 
         void onOutcome() {
@@ -84,6 +85,8 @@ final class Joiner {
         this.clock = node.clock;
         this.dissemination = dissemination;
         retryIntervalMillis = Math.max(policy.retryInterval().toMillis(), REQUEST_INTERVAL_MILLIS);
+        delays = new ExponentialBackoff(
+                INITIAL_BACKOFF_MILLIS, Math.max(retryIntervalMillis, MAX_ISOLATED_BACKOFF_MILLIS));
         wakeAt = clock.now();
     }
 
