@@ -10,6 +10,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
+import registry.common.os.HostEnvironment;
 import registry.common.os.TextFiles;
 
 /**
@@ -70,8 +71,7 @@ record HostDefaults(String hostName, List<HostAddress> addresses) {
                             each.getName().equals(defaultInterface)));
                 }
             }
-            String name = String.join("", TextFiles.lines(Path.of("/proc/sys/kernel/hostname")));
-            return new HostDefaults(name.strip(), found);
+            return new HostDefaults(HostEnvironment.hostName(), found);
         } catch (SocketException e) {
             throw new ConfigException("failed to list the host's network addresses: " + e.getMessage());
         }

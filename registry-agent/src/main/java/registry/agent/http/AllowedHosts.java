@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import registry.agent.config.AgentConfig;
 import registry.common.net.IpAddresses;
+import registry.common.os.HostEnvironment;
 import registry.common.os.TextFiles;
 
 /**
@@ -16,7 +17,6 @@ import registry.common.os.TextFiles;
  * their own domain at this agent, but does not control the names on this list.
  */
 final class AllowedHosts {
-    private static final Path HOSTNAME_FILE = Path.of("/proc/sys/kernel/hostname");
     private static final Path HOSTS_FILE = Path.of("/etc/hosts");
     private static final Pattern NUMBER = Pattern.compile("[0-9]+|0x[0-9a-f]*");
 
@@ -27,7 +27,7 @@ final class AllowedHosts {
 
     AllowedHosts(AgentConfig config) {
         names.add("localhost");
-        String host = normalize(String.join("", TextFiles.lines(HOSTNAME_FILE)));
+        String host = normalize(HostEnvironment.hostName());
         names.add(host);
         names.add(normalize(config.node().name()));
         config.http().allowedHosts().forEach(name -> names.add(normalize(name)));

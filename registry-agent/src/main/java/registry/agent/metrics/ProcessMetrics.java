@@ -11,6 +11,7 @@ import java.util.SortedMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import registry.common.os.FileDescriptorLimit;
 import registry.common.os.HeapMonitor;
 
 /**
@@ -54,20 +55,19 @@ public final class ProcessMetrics implements Metrics.Gauges {
                 .ifPresent(start -> text.gauge("process_start_time_seconds", NO_LABELS, start.toEpochMilli() / 1e3));
         try (Stream<Path> open = Files.list(Path.of("/proc/self/fd"))) {
             text.gauge("process_open_fds", NO_LABELS, open.count());
-            gauge(text, "process_max_fds", "limits", "Max open files", 1);
-            gauge(text, "process_resident_memory_bytes", "status", "VmRSS:", 1024);
-            gauge(text, "process_virtual_memory_bytes", "status", "VmSize:", 1024);
+            text.gauge("process_max_fds", NO_LABELS, FileDescriptorLimit.limit());
+            String status = Files.readString(Path.of("/proc/self/status"));
+            memoryGauge(text, "process_resident_memory_bytes", status, "VmRSS");
+            memoryGauge(text, "process_virtual_memory_bytes", status, "VmSize");
         } catch (IOException e) {
             return;
         }
     }
 
-    private static void gauge(PrometheusFormatter text, String name, String file, String line, int unit)
-            throws IOException {
-        String content = Files.readString(Path.of("/proc/self", file));
-        Matcher value = Pattern.compile("(?m)^" + line + "\\s+(\\d+)").matcher(content);
-        if (value.find()) {
-            text.gauge(name, NO_LABELS, Double.parseDouble(value.group(1)) * unit);
+    private static void memoryGauge(PrometheusFormatter text, String name, String status, String field) {
+        Matcher kilobytes = Pattern.compile("(?m)^" + field + ":\\s+(\\d+)").matcher(status);
+        if (kilobytes.find()) {
+            text.gauge(name, NO_LABELS, Double.parseDouble(kilobytes.group(1)) * 1024);
         }
     }
 }

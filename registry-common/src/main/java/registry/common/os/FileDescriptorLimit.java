@@ -1,7 +1,5 @@
 package registry.common.os;
 
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -32,17 +30,10 @@ public final class FileDescriptorLimit {
 
     /**
      * Returns the soft limit on open files, or {@code Integer.MAX_VALUE} if the limit is unknown. See
-     * proc_pid_limits(5).
+     * proc_pid_limits(5). {@code UnixOperatingSystemMXBean} would load hundreds of classes at startup.
      */
-    private static int limit() {
-        try {
-            Matcher limit = LIMIT.matcher(Files.readString(Path.of("/proc/self/limits")));
-            if (limit.find()) {
-                return (int) Math.min(Integer.MAX_VALUE, Long.parseLong(limit.group(1)));
-            }
-        } catch (IOException e) {
-            // Assume that there is no limit.
-        }
-        return Integer.MAX_VALUE;
+    public static int limit() {
+        Matcher limit = LIMIT.matcher(String.join("\n", TextFiles.lines(Path.of("/proc/self/limits"))));
+        return limit.find() ? (int) Math.min(Integer.MAX_VALUE, Long.parseLong(limit.group(1))) : Integer.MAX_VALUE;
     }
 }

@@ -77,12 +77,18 @@ public final class HostEnvironment {
 
     /** Returns an ID that changes when the host reboots, or empty if there is none. */
     public static Optional<String> bootId() {
-        try {
-            String id =
-                    Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
-            return id.isEmpty() ? Optional.empty() : Optional.of(id);
-        } catch (IOException e) {
-            return Optional.empty();
-        }
+        return kernelValue("random/boot_id");
+    }
+
+    /** Returns the name of this host without a DNS lookup, or an empty string if it is unknown. */
+    public static String hostName() {
+        return kernelValue("hostname").orElse("");
+    }
+
+    private static Optional<String> kernelValue(String name) {
+        return TextFiles.lines(Path.of("/proc/sys/kernel", name)).stream()
+                .map(String::strip)
+                .filter(value -> !value.isEmpty())
+                .findFirst();
     }
 }

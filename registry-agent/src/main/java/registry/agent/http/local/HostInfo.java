@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import registry.common.os.HostEnvironment;
 import registry.common.os.TextFiles;
 
 /**
@@ -101,7 +102,7 @@ final class HostInfo {
         String distribution = unquoted(release.getOrDefault("ID", ""));
         long uptime = (long) decimal(read("uptime").split(" ", 2)[0]);
         var host = new LinkedHashMap<String, Object>();
-        host.put("hostname", read("sys/kernel/hostname").strip());
+        host.put("hostname", HostEnvironment.hostName());
         host.put("uptime", uptime);
         host.put("bootTime", Instant.now().getEpochSecond() - uptime);
         host.put("procs", processes());
