@@ -23,6 +23,7 @@ import registry.cli.terminal.TextTable;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
+import registry.common.util.Plurals;
 
 /** The {@code registry operator} subcommands. */
 public final class OperatorCommands {
@@ -137,7 +138,7 @@ public final class OperatorCommands {
                     String.valueOf(server.voter()),
                     server.protocolVersion(),
                     known ? Long.toString(index) : "-",
-                    !known || isLeader ? "-" : behind == 1 ? "1 commit" : behind + " commits");
+                    !known || isLeader ? "-" : Plurals.count(behind, "commit"));
         }
         terminal.println(textTable.text());
     }

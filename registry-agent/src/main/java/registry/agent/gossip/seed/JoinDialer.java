@@ -19,6 +19,7 @@ import registry.api.ApiException;
 import registry.common.encryption.HandshakeRejectedException;
 import registry.common.net.HostPort;
 import registry.common.net.IpAddresses;
+import registry.common.util.Plurals;
 
 /** A helper for {@code join} requests. Errors use Consul's format. */
 public record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
@@ -58,7 +59,7 @@ public record JoinDialer(RetryJoin seeds, GossipSockets sockets) {
 
     /** Returns the error for a join in which every address failed. */
     static ApiException failure(List<String> errors) {
-        String count = errors.size() == 1 ? "1 error" : errors.size() + " errors";
+        String count = Plurals.count(errors.size(), "error");
         return ApiException.rejected("%s occurred:\n\t* %s\n\n".formatted(count, String.join("\n\t* ", errors)));
     }
 

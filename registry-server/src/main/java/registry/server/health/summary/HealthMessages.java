@@ -18,6 +18,7 @@ import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.ServiceState;
 import registry.api.HealthSummary.Subject;
 import registry.common.os.ShellWords;
+import registry.common.util.Plurals;
 
 /** The phrases of the health summary, which the web UI, the CLI and the log all show. */
 final class HealthMessages {
@@ -86,7 +87,7 @@ final class HealthMessages {
         int inMaintenance = Collections.frequency(instances, CheckSeverity.MAINTENANCE);
         int warning = Collections.frequency(instances, CheckSeverity.WARNING);
         long flapping = instances.stream().filter(CheckSeverity::isFlapping).count();
-        return "%d of %s passing".formatted(passing, count(instances.size(), "instance"))
+        return "%d of %s passing".formatted(passing, Plurals.count(instances.size(), "instance"))
                 + (inMaintenance == 0 ? "" : ", " + inMaintenance + " in maintenance")
                 + (warning == 0 ? "" : ", " + warning + " warning")
                 + (flapping == 0 ? "" : ", " + flapping + " flapping");
@@ -216,10 +217,5 @@ final class HealthMessages {
      */
     static Advice systemdAdvice(String text, String command) {
         return new Advice(text + ". With systemd", command);
-    }
-
-    /** Returns a phrase such as "1 server" or "3 servers". */
-    static String count(int number, String noun) {
-        return number + " " + noun + (number == 1 ? "" : "s");
     }
 }

@@ -27,6 +27,7 @@ import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Symptom;
 import registry.api.HealthSummary.Timing;
 import registry.api.KvPair;
+import registry.common.util.Plurals;
 import registry.server.state.Keys;
 
 /**
@@ -112,9 +113,7 @@ record LoadBalancer(
         String effect = instances.isEmpty()
                 ? ""
                 : "no traffic reaches at least %s (%s): "
-                        .formatted(
-                                HealthMessages.count(instances.size(), "instance"),
-                                HealthMessages.joinNames(instances));
+                        .formatted(Plurals.count(instances.size(), "instance"), HealthMessages.joinNames(instances));
         return reportedError(DEGRADED, effect)
                 .withServices(List.copyOf(services))
                 .withNodes(involvedNodes(report.services(), each -> each.state() == ServerState.MISSING));

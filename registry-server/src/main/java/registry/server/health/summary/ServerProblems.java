@@ -18,6 +18,7 @@ import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Symptom;
+import registry.common.util.Plurals;
 import registry.server.health.summary.Servers.Absence;
 import registry.server.health.summary.Servers.Absent;
 
@@ -91,7 +92,7 @@ final class ServerProblems {
         int spare = servers.available() - servers.quorum();
         return availableServers(servers)
                 + (spare > 0
-                        ? ", and the cluster can tolerate " + HealthMessages.count(spare, "more failure")
+                        ? ", and the cluster can tolerate " + Plurals.count(spare, "more failure")
                         : ", and one more failure will cause a loss of quorum");
     }
 
@@ -118,7 +119,7 @@ final class ServerProblems {
         return "%d of %s %s available"
                 .formatted(
                         available,
-                        HealthMessages.count(servers.voters(), "server"),
+                        Plurals.count(servers.voters(), "server"),
                         available == 1 || servers.voters() == 1 ? "is" : "are");
     }
 
