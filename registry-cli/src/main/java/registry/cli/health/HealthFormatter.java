@@ -28,6 +28,7 @@ import registry.api.HealthSummary.Subject;
 import registry.api.HealthSummary.Totals;
 import registry.cli.terminal.Terminal;
 import registry.common.os.ShellWords;
+import registry.common.util.Plurals;
 
 /**
  * Formats the health summary, the health history and HAProxy status reports for the terminal.
@@ -81,17 +82,13 @@ record HealthFormatter(ZonedDateTime now, String address, String datacenter) {
     private static List<Line> checked(HealthSummary summary, Totals totals) {
         return Stream.of(
                         "Services:  %d, with %s passing"
-                                .formatted(summary.services(), count(totals.passingInstances(), "instance")),
+                                .formatted(summary.services(), Plurals.count(totals.passingInstances(), "instance")),
                         "Nodes:     " + totals.nodes(),
                         "Servers:   %d, of which %d can fail without losing quorum"
                                 .formatted(totals.servers(), totals.failureTolerance()),
                         "HAProxies: %d reporting".formatted(totals.loadBalancers()))
                 .map(Line::indented)
                 .toList();
-    }
-
-    static String count(int number, String noun) {
-        return number + " " + noun + (number == 1 ? "" : "s");
     }
 
     /** Returns the description of a problem, followed by its advice. */
