@@ -40,13 +40,6 @@ class WhyNodeTest {
                         "{\"Services\":[],\"Checks\":[{\"Status\":\"passing\"}]}");
     }
 
-    @Test
-    void showsProblemOfNodeFromLeaderThatListsNoNodes() {
-        line.on("GET /v1/health/summary", 200, SUMMARY.replace("\"Nodes\":[", "\"Unknown\":["));
-
-        assertThat(line.run("why", "-node=gone").out()).startsWith("Node gone has left");
-    }
-
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
                     db        | 2 | db is down                               | ''

@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +29,7 @@ import registry.common.net.IpNetwork;
 import registry.common.tls.TlsFiles;
 import registry.server.catalog.MetadataValidator;
 import registry.server.config.ServerConfig;
+import registry.server.state.Keys;
 
 /**
  * Converts the merged settings to an {@link AgentConfig}. Rejects invalid values and conflicting combinations of keys.
@@ -46,7 +46,6 @@ record ConfigBinder(
         Consumer<String> warnings,
         Consumer<String> joinProblems) {
     private static final Pattern DATACENTER = Pattern.compile("[a-z0-9_-]+");
-    private static final Pattern UUID = Pattern.compile("[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}");
     private static final List<String> LOG_LEVELS = List.of("TRACE", "DEBUG", "INFO", "WARN", "ERR");
 
     AgentConfig bind(Definitions definitions) {
@@ -261,7 +260,7 @@ record ConfigBinder(
 
     private String nodeId() {
         String id = settings.getString("node_id");
-        throwIf(!id.isEmpty() && !UUID.matcher(id).matches(), "node_id: \"%s\" is not a UUID", id);
+        throwIf(!id.isEmpty() && !Keys.isUuid(id), "node_id: \"%s\" is not a UUID", id);
         return id.toLowerCase(Locale.ROOT);
     }
 

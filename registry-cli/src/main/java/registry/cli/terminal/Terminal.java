@@ -15,6 +15,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import registry.api.json.Json;
 import registry.common.os.DurableFiles;
+import registry.common.os.TextFiles;
 
 /**
  * The standard streams and environment variables of a command. Tests create an instance with their own streams and
@@ -130,7 +131,7 @@ public record Terminal(
     }
 
     public String text(String argument) throws IOException {
-        return new String(data(argument), StandardCharsets.UTF_8);
+        return TextFiles.decode(data(argument), argument);
     }
 
     /**

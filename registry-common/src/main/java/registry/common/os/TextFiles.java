@@ -23,7 +23,7 @@ public final class TextFiles {
     }
 
     /**
-     * Decodes UTF-8, removes a byte order mark, and replaces CRLF with LF.
+     * Decodes UTF-8, and removes a byte order mark.
      *
      * @param name the name of the file, for the exception
      * @throws FileSystemException if the bytes are not UTF-8
@@ -32,7 +32,7 @@ public final class TextFiles {
         ByteBuffer in = ByteBuffer.wrap(bytes);
         try {
             String text = StandardCharsets.UTF_8.newDecoder().decode(in).toString();
-            return text.substring(text.startsWith("\ufeff") ? 1 : 0).replace("\r\n", "\n");
+            return text.substring(text.startsWith("\ufeff") ? 1 : 0);
         } catch (CharacterCodingException e) {
             long line = 1
                     + IntStream.range(0, in.position())

@@ -15,11 +15,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class TextFilesTest {
-    private static final String TEXT = "# first\nname = \"Büro \ufffd\"\n";
+    private static final String TEXT = "# first\r\nname = \"Büro \ufffd\"\n";
 
     @Test
-    void readsFileFromWindowsLikeCleanFile(@TempDir Path directory) throws IOException {
-        for (String variant : List.of(TEXT, "\ufeff" + TEXT, TEXT.replace("\n", "\r\n"))) {
+    void removesOnlyByteOrderMark(@TempDir Path directory) throws IOException {
+        for (String variant : List.of(TEXT, "\ufeff" + TEXT)) {
             assertThat(TextFiles.read(Files.writeString(directory.resolve("file"), variant)))
                     .isEqualTo(TEXT);
         }
