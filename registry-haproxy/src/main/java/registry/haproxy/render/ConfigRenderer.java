@@ -118,7 +118,7 @@ public final class ConfigRenderer {
         String userText = otherFiles + template.render(this::userLines);
         Map<String, String> settings = ConfigTemplate.settings(userText);
         String frontendDefaults = settings.getOrDefault(FRONTENDS, "");
-        this.hasDefaultMaxconn = BackendSection.of(frontendDefaults).has("maxconn");
+        this.hasDefaultMaxconn = sectionOfDefaults().has("maxconn");
         var quietConnections = new QuietConnections(
                 config, template.has(Directive.DEFAULTS), frontendSections(userText, frontendDefaults));
         Map<String, Directive> directives = template.serviceDirectives();
@@ -152,6 +152,14 @@ public final class ConfigRenderer {
                         + String.join("\n", service.listener().lines()) + "\ndefault_backend " + service.key());
         return Stream.concat(ConfigTemplate.frontendSettings(userText).values().stream(), dedicated)
                 .map(BackendSection::of);
+    }
+
+    /** Returns the user's settings in the section that contains {@code @defaults}. */
+    private BackendSection sectionOfDefaults() {
+        String name = "@defaults";
+        String text = template.render((directive, key) ->
+                userLines(directive, key) + (directive == Directive.DEFAULTS ? "\nlisten " + name + "\n" : ""));
+        return BackendSection.of(ConfigTemplate.settings(otherFiles + text).getOrDefault(name, ""));
     }
 
     /** Returns the lines that the user's settings contribute at a template directive. */

@@ -61,7 +61,8 @@ final class Frontends {
             Pattern.compile("\\s*(use|default)_backend\\s.*").asMatchPredicate();
 
     private static final Predicate<String> TESTS_PATH = Pattern.compile(
-                    "\\s*(use_backend|acl)\\s(.*[\\s\\[])?(path(_\\w+)?|(url|base)(_(beg|dir|end|reg|sub))?)[\\s,\\]].*")
+                    "\\s*(use_backend|acl)\\s+(\\S*\\[|\\S+\\s(.*[\\s\\[])?)"
+                            + "(path(_\\w+)?|(url|base)(_(beg|dir|end|reg|sub))?)[\\s,\\]].*")
             .asMatchPredicate();
 
     /** A shared frontend or the frontend of a service, without its choice of backend. */

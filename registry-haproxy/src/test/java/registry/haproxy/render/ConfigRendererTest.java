@@ -1,5 +1,6 @@
 package registry.haproxy.render;
 
+import registry.haproxy.config.BackendSection;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -256,6 +257,50 @@ class ConfigRendererTest {
                 ConfigReader.parse(directory.resolve("in.yaml"), text.formatted(RealHaproxy.binary()));
 
         assertThat(ConfigFile.validationError(config)).isNull();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"'', maxconn 200, maxconn 4096", "maxconn 500, '', maxconn 500"})
+    void limitsFrontendsUnlessSectionOfDefaultsHasOwnLimit(String first, String second, String limit)
+            throws IOException {
+        Files.writeString(directory.resolve("haproxy.tmpl"), """
+                defaults
+                    %s
+                    @defaults
+                frontend www
+                    bind :10087
+                defaults later
+                    %s
+                """.formatted(first, second));
+        ControllerConfig config = ConfigReader.parse(directory.resolve("in.yaml"), """
+                        haproxy: {config: haproxy.cfg, template: haproxy.tmpl, max_connections: 4096}
+                        services: {web: {backup: spare}, spare: {}}
+                        """);
+
+        String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
+
+        assertThat(BackendSection.of(ConfigTemplate.frontendSettings(text).get("www")).last("maxconn"))
+                .contains(limit);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            true  | use_backend web if { path /a }
+            true  | use_backend be_%[path,field(2,/)]
+            true  | acl url url_beg /a
+            false | use_backend base if { hdr(Canary) true }
+            false | acl url hdr(host) a
+            """)
+    void guardsParentSegmentsOnlyIfOwnRuleTestsPath(boolean isGuarded, String rule) throws IOException {
+        ControllerConfig config = ConfigReader.parse(directory.resolve("in.yaml"), """
+                        haproxy: {config: haproxy.cfg}
+                        frontends: {www: {bind: ':80', frontend: ['%s', default_backend web]}}
+                        services: {web: {}, base: {}}
+                        """.formatted(rule));
+
+        String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
+
+        assertThat(text.contains("path_reg")).isEqualTo(isGuarded);
     }
 
     @Test
