@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.common.os.ProcessStat;
+import registry.common.os.Signal;
 
 /**
  * A child process that can be signaled and started again. The output of all runs is appended to one log file. The
@@ -75,16 +76,14 @@ public final class LoggedProcess {
     }
 
     /**
-     * Sends a signal by name, such as {@code HUP}. For {@code STOP}, blocks until all threads have stopped. The kernel
-     * stops them one by one, so some may still run when kill(2) returns.
+     * Sends a {@link Signal} by name, such as {@code HUP}. For {@code STOP}, blocks until all threads have stopped. The
+     * kernel stops them one by one, so some may still run when kill(2) returns.
      *
      * @throws IOException if the process is not running
      */
     public void signal(String name) throws IOException, InterruptedException {
         String pid = Long.toString(current().pid());
-        // Use the shell's builtin, because minimal systems have no kill executable.
-        var kill = new ProcessBuilder("sh", "-c", "kill -s $0 $1 2>/dev/null", name, pid);
-        if (!isAlive() || kill.start().waitFor() != 0) {
+        if (!isAlive() || !Signal.valueOf(name).send(current().pid())) {
             throw new IOException("failed to send SIG%s to process %s".formatted(name, pid));
         }
         long deadlineNanos = System.nanoTime() + FREEZE_TIMEOUT.toNanos();

@@ -1,7 +1,5 @@
 package registry.haproxy.runtime;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -20,7 +18,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.duration.GoDuration;
 import registry.common.os.HostEnvironment;
-import registry.common.os.Libc;
+import registry.common.os.Signal;
 import registry.common.task.Clock;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
@@ -44,9 +42,6 @@ public final class HaproxyProcess {
 
     /** The interval at which the request to stop is repeated. The master loses it while it starts or reloads. */
     private static final Duration SIGNAL_INTERVAL = Duration.ofSeconds(1);
-
-    /** The signal's number on x86-64 and ARM64. */
-    private static final int SIGUSR1 = 10;
 
     /**
      * The timeout for a response on the master socket. With a short timeout, a busy master could be mistaken for a
@@ -173,7 +168,7 @@ public final class HaproxyProcess {
         long deadline = clock.nanos() + timeout.toNanos();
         try {
             for (long left = timeout.toNanos(); left > 0; left = deadline - clock.nanos()) {
-                requestSoftStop(running);
+                Signal.USR1.send(running.pid());
                 if (awaitExit(running, Math.min(left, SIGNAL_INTERVAL.toNanos()))) {
                     return;
                 }
@@ -192,16 +187,6 @@ public final class HaproxyProcess {
             return true;
         } catch (TimeoutException | ExecutionException e) {
             return !process.isAlive();
-        }
-    }
-
-    /** Sends SIGUSR1, for which Java has no API. Falls back to SIGTERM, which aborts requests. */
-    private static void requestSoftStop(ProcessHandle master) {
-        try {
-            Libc.function("kill", JAVA_INT, JAVA_INT, JAVA_INT).invoke((int) master.pid(), SIGUSR1);
-        } catch (Throwable e) {
-            log.warn("failed to stop HAProxy gracefully: error=\"{}\"", e.toString());
-            master.destroy();
         }
     }
 }
