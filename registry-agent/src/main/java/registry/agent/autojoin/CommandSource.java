@@ -37,9 +37,11 @@ final class CommandSource implements AddressSource {
         var errors = new OutputTail(LookupErrors.MAX_REASON_LENGTH);
         try {
             Thread errorReader = errors.startReading(process.getErrorStream());
-            output.startReading(process.getInputStream()).join();
-            errorReader.join();
+            Thread outputReader = output.startReading(process.getInputStream());
             process.waitFor();
+            Subprocesses.killBackgroundProcesses(process);
+            outputReader.join();
+            errorReader.join();
         } catch (InterruptedException e) {
             Subprocesses.kill(command, process);
             throw e;

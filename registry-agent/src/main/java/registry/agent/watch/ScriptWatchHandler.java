@@ -20,6 +20,9 @@ import registry.common.os.Subprocesses;
  * A watch handler that runs a command for each result. The command receives compact JSON and a newline on stdin, and
  * the index in {@code CONSUL_INDEX}. A nonzero exit status is a failure.
  *
+ * <p>Unlike a check, a command that exits by itself keeps its background processes. Handlers start applications, and
+ * some mail clients deliver a notification after they have exited.
+ *
  * @param output the consumer of the last 4 KiB of the command's output after it exits, or null to inherit this
  *     process's stdout and stderr
  * @param timeout the time after which the command is killed and counts as failed, or null for no limit
@@ -89,7 +92,9 @@ public record ScriptWatchHandler(
 
     /** Starts a pipeline whose first process is the command, and whose last one has its output. */
     private List<Process> start(long index) throws IOException {
-        ProcessBuilder builder = HostEnvironment.restore(new ProcessBuilder(command));
+        // A command that shares the output of this process must also keep its terminal.
+        List<String> args = output == null ? command : Subprocesses.withSetsid(command);
+        ProcessBuilder builder = HostEnvironment.restore(new ProcessBuilder(args));
         builder.environment().put("CONSUL_INDEX", Long.toUnsignedString(index));
         if (output == null) {
             return List.of(builder.redirectOutput(Redirect.INHERIT)

@@ -7,7 +7,10 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/** Stops processes with their descendants, because stopping a shell does not stop its children. */
+/**
+ * Stops processes with their descendants, because stopping a shell does not stop its children. The descendants of a
+ * process that leads a {@link ProcessSession} include its orphans.
+ */
 public final class ProcessTrees {
     private ProcessTrees() {}
 
@@ -43,6 +46,11 @@ public final class ProcessTrees {
 
     /** Lists the root first, so that a shell cannot start its next command when a child exits. */
     private static Stream<ProcessHandle> tree(ProcessHandle root) {
-        return Stream.concat(Stream.of(root), root.descendants());
+        boolean leadsSession = ProcessStat.of(root.pid())
+                .filter(stat -> stat.session() == root.pid())
+                .isPresent();
+        List<ProcessHandle> session = leadsSession ? new ProcessSession(root.pid()).members() : List.of();
+        return Stream.concat(Stream.of(root), Stream.concat(root.descendants(), session.stream()))
+                .distinct();
     }
 }

@@ -8,18 +8,16 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalInt;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import java.util.stream.Stream;
 
 /**
- * Starts and kills the commands that users configure. If {@code setsid} is available, a command runs in a new session,
- * so that its whole process group can be killed.
+ * Starts and kills the commands that users configure. If {@code setsid} is available, a command runs in a new
+ * {@link ProcessSession}, so that its orphans can be killed too.
  *
  * <p>A command does not start while a killed run with the same <em>key</em> has {@link Survivors}. The key is the
  * command line, without any parts that change from run to run.
  */
 public final class Subprocesses {
-    private static final Logger log = LoggerFactory.getLogger(Subprocesses.class);
     private static final File DEV_NULL = new File("/dev/null");
 
     /**
@@ -31,6 +29,14 @@ public final class Subprocesses {
     /** How long to wait for the output pipe to close after the process has exited or was killed. */
     private static final Duration OUTPUT_DRAIN_TIMEOUT = Duration.ofSeconds(1);
 
+    /**
+     * How long the background processes of a command may run after it has exited. They may be flushing its output, and
+     * a daemon leaves the session only after its parent has exited.
+     */
+    private static final Duration BACKGROUND_EXIT_TIMEOUT = Duration.ofSeconds(1);
+
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
+
     /** Static, because processes outlive the check or configuration that started them. */
     private static final Survivors SURVIVORS = new Survivors();
 
@@ -38,7 +44,7 @@ public final class Subprocesses {
 
     /**
      * Runs a command, and collects its stdout and stderr in {@code output}. A timeout or an interrupt kills the
-     * command.
+     * command. Its background processes are killed in any case, as by {@link #killBackgroundProcesses}.
      *
      * <p>If an earlier run could not be killed, first waits until it exits or has run for {@code timeout}. That run may
      * be healthy, because editing a check also kills its command.
@@ -53,16 +59,17 @@ public final class Subprocesses {
         long startNanos = System.nanoTime();
         Thread reader = output.startReading(process.getInputStream());
         try {
-            if (!process.waitFor(timeout)) {
+            boolean hasExited = process.waitFor(timeout);
+            if (hasExited) {
+                killBackgroundProcesses(process);
+            } else {
                 kill(key, process, startNanos);
-                reader.join(OUTPUT_DRAIN_TIMEOUT);
-                return OptionalInt.empty();
             }
             if (!reader.join(OUTPUT_DRAIN_TIMEOUT)) {
-                // A child process still holds the output pipe open.
-                kill(key, process, startNanos);
+                // A daemon, or a process that cannot be killed, still holds the pipe open.
+                process.getInputStream().close();
             }
-            return OptionalInt.of(process.exitValue());
+            return hasExited ? OptionalInt.of(process.exitValue()) : OptionalInt.empty();
         } catch (InterruptedException e) {
             kill(key, process, startNanos);
             throw e;
@@ -87,12 +94,14 @@ public final class Subprocesses {
      */
     public static ProcessBuilder inNewGroup(List<String> args) throws IOException {
         DiskIo.run(() -> requireExecutable(args.getFirst()));
-        List<String> command = new ArrayList<>();
-        if (HAS_SETSID) {
-            command.add("/usr/bin/setsid");
-        }
-        command.addAll(args);
-        return HostEnvironment.restore(new ProcessBuilder(command)).redirectInput(DEV_NULL);
+        return HostEnvironment.restore(new ProcessBuilder(withSetsid(args))).redirectInput(DEV_NULL);
+    }
+
+    /** Returns a command line that runs {@code args} as the leader of a new session, with the same process ID. */
+    public static List<String> withSetsid(List<String> args) {
+        return HAS_SETSID
+                ? Stream.concat(Stream.of("/usr/bin/setsid"), args.stream()).toList()
+                : args;
     }
 
     /**
@@ -124,40 +133,40 @@ public final class Subprocesses {
     }
 
     /**
+     * Waits up to a second for the session of an exited command to become empty, and then kills its remaining members.
+     * The end of the output does not show that they are gone, because the JDK closes the pipe of a process that exits.
+     */
+    public static void killBackgroundProcesses(Process exited) throws InterruptedException {
+        var session = new ProcessSession(exited.pid());
+        long deadlineNanos = System.nanoTime() + BACKGROUND_EXIT_TIMEOUT.toNanos();
+        while (!session.isEmpty()) {
+            if (System.nanoTime() - deadlineNanos >= 0) {
+                session.kill();
+                return;
+            }
+            Thread.sleep(POLL_INTERVAL);
+        }
+    }
+
+    /**
      * Kills the process, its descendants and the session that it leads, without waiting for them. If the process has
-     * already exited, kills only its group, and ignores any surviving daemons.
+     * already exited, kills only its session, and ignores any survivors.
      */
     public static void kill(List<String> key, Process process) {
         kill(key, process, System.nanoTime());
     }
 
     private static void kill(List<String> key, Process process, long startNanos) {
+        var session = new ProcessSession(process.pid());
         if (!process.isAlive()) {
-            killGroup(process);
+            session.kill();
             return;
         }
         List<ProcessHandle> others = new ArrayList<>(process.descendants().toList());
-        killGroup(process);
-        ProcessHandle.allProcesses()
-                .filter(other -> ProcessStat.of(other.pid())
-                        .filter(stat -> stat.session() == process.pid())
-                        .isPresent())
-                .forEach(others::add);
+        // Kill the leader first, because it may not have created its session yet.
+        process.destroyForcibly();
+        others.addAll(session.kill());
         others.forEach(ProcessHandle::destroyForcibly);
         SURVIVORS.add(key, process, others, startNanos);
-    }
-
-    private static void killGroup(Process process) {
-        if (HAS_SETSID) {
-            try {
-                new ProcessBuilder("/bin/sh", "-c", "kill -9 -" + process.pid())
-                        .redirectErrorStream(true)
-                        .redirectOutput(DEV_NULL)
-                        .start();
-            } catch (IOException e) {
-                log.warn("failed to kill process group of command: error=\"{}\"", e.getMessage());
-            }
-        }
-        process.destroyForcibly();
     }
 }

@@ -1,0 +1,137 @@
+package registry.agent.check;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.concurrent.FutureTask;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import registry.agent.autojoin.AutoJoinEntry;
+import registry.agent.watch.ScriptWatchHandler;
+import registry.api.json.Json;
+
+/** Tests which background processes of a check, an {@code exec=} entry and a watch handler outlive their script. */
+class BackgroundProcessesTest {
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
+
+    @TempDir
+    private Path directory;
+
+    private Path pids;
+
+    /** A command that records its process ID, and then hangs. */
+    private String hang;
+
+    @BeforeEach
+    void createCommand() throws IOException {
+        pids = Files.createFile(directory.resolve("pids"));
+        hang = "sh -c 'echo $$ >>%s; exec sleep 600'".formatted(pids);
+    }
+
+    @AfterEach
+    void killProcesses() throws IOException {
+        running().forEach(ProcessHandle::destroyForcibly);
+    }
+
+    @Test
+    void checkKillsBackgroundProcessesWhereverTheirOutputGoes() throws Exception {
+        List<Callable<CheckResult>> checks = Stream.of(
+                        "%s &", "nohup %s >/dev/null 2>&1 &", "(%s &);", "timeout 600 %s >/dev/null 2>&1 &")
+                .<Callable<CheckResult>>map(start -> () -> check(start.formatted(hang) + untilStarted(4) + "echo ok"))
+                .toList();
+
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            for (var result : threads.invokeAll(checks)) {
+                assertThat(result.get()).isEqualTo(CheckResult.passing("ok\n"));
+            }
+        }
+
+        await().until(() -> running().isEmpty());
+    }
+
+    @Test
+    void checkLetsBriefBackgroundProcessFinish() {
+        Path done = directory.resolve("done");
+
+        // Retry, because a slow host can use up the second.
+        await().untilAsserted(() -> {
+            check("(sleep 0.1; echo >%s) >/dev/null 2>&1 &".formatted(done));
+            assertThat(done).exists();
+        });
+    }
+
+    /** The daemon creates its session only after the script has exited. */
+    @Test
+    void checkKeepsDaemon() throws Exception {
+        await().until(() -> {
+            check("sh -c 'echo $$ >>%s; sleep 0.1; exec setsid sleep 600' >/dev/null 2>&1 &".formatted(pids));
+            return !running().isEmpty();
+        });
+        List<ProcessHandle> daemons = running();
+
+        check("sleep 600 &");
+
+        assertThat(running()).containsAll(daemons);
+    }
+
+    @Test
+    void addressLookupKillsBackgroundProcess() throws Exception {
+        Path script = Files.writeString(directory.resolve("lookup"), hang + " &" + untilStarted(1) + "echo 10.0.0.1");
+
+        assertThat(AutoJoinEntry.parse("exec=sh " + script).lookUp(Map.of())).hasSize(1);
+
+        await().until(() -> running().isEmpty());
+    }
+
+    @Test
+    void killedHandlerLosesItsOrphans() throws Exception {
+        var call = new FutureTask<>(() -> handle("(%1$s &); (timeout 600 %1$s &); sleep 600".formatted(hang)));
+        Thread thread = Thread.startVirtualThread(call);
+        await().until(() -> running().size() == 2);
+
+        thread.interrupt();
+
+        assertThatThrownBy(call::get).hasCauseInstanceOf(InterruptedException.class);
+        await().until(() -> running().isEmpty());
+    }
+
+    @Test
+    void handlerThatExitsKeepsItsBackgroundProcess() throws Exception {
+        handle(hang + " >/dev/null 2>&1 &");
+
+        await().until(() -> running().size() == 1);
+    }
+
+    private String untilStarted(int count) {
+        return " until [ $(wc -l <%s) -ge %d ]; do sleep 0.01; done; ".formatted(pids, count);
+    }
+
+    private static CheckResult check(String script) throws InterruptedException {
+        return ScriptCheck.run(List.of("sh", "-c", script), TIMEOUT, 4096);
+    }
+
+    private static boolean handle(String script) throws IOException, InterruptedException {
+        return new ScriptWatchHandler(List.of("sh", "-c", script), _ -> {}, TIMEOUT, _ -> {})
+                .handle(0, Json.mapper().nullNode());
+    }
+
+    private List<ProcessHandle> running() throws IOException {
+        return Files.readAllLines(pids).stream()
+                .flatMap(pid -> ProcessHandle.of(Long.parseLong(pid)).stream())
+                // A zombie counts as alive, but has no command.
+                .filter(process -> process.info().command().isPresent())
+                .toList();
+    }
+}
