@@ -5,6 +5,7 @@ import java.io.InputStream;
 import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.net.ConnectException;
+import java.net.Proxy;
 import java.net.Socket;
 import java.net.SocketAddress;
 import java.net.SocketTimeoutException;
@@ -41,6 +42,7 @@ final class BoundedSocket extends Socket {
 
     /** Creates an unconnected socket whose deadline is a {@link System#nanoTime} value. */
     BoundedSocket(long deadline) {
+        super(Proxy.NO_PROXY);
         this.deadline = deadline;
     }
 
