@@ -28,6 +28,9 @@ RUN apt-get update \
 COPY --from=dist / /opt/registry
 RUN ln -s /opt/registry/bin/registry /opt/registry/bin/registry-haproxy /usr/local/bin \
     && ln -s registry /usr/local/bin/consul
+# Like BusyBox's shell in Consul's image, Bash replaces itself with the last command of "sh -c". Debian's dash stays its
+# parent and does not forward SIGTERM, so the program would be killed without a graceful shutdown.
+RUN ln -sf bash /bin/sh
 
 FROM base AS haproxy
 # User 99 is the user of the official HAProxy image. Mode 1777 lets the container run as any other user.

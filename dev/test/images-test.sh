@@ -106,6 +106,27 @@ test_tools_of_consuls_image() {
     done
 }
 
+# A derived image's CMD in shell form runs in the same way. The agent's exit code shows that it received the signal.
+test_shell_command() {
+    start_agent registry-agent sh -c 'cd /consul && consul agent -dev'
+    "${docker[@]}" stop "$name" >/dev/null
+    await 0 "${docker[@]}" inspect --format '{{.State.ExitCode}}' "$name"
+    await 1 "${docker[@]}" run --rm --network none --entrypoint sh registry-haproxy -c 'readlink /proc/self'
+}
+
+check_output() {
+    in_agent sh -c 'curl -s http://127.0.0.1:8500/v1/agent/checks | jq -r .home.Output'
+}
+
+test_home_of_scripts() {
+    local check='check { name = "home" args = ["sh", "-c", "cd && test -w . && pwd"] interval = "1s" }'
+    start_agent registry-agent agent -dev -enable-local-script-checks -hcl "$check"
+    await /consul check_output
+    remove_agent
+    start_agent --env HOME=/tmp registry-agent agent -dev -enable-local-script-checks -hcl "$check"
+    await /tmp check_output
+}
+
 test_docker_check() {
     local socket=/var/run/docker.sock
     local check="check { name = \"exec\" docker_container_id = \"$name\" args = [\"true\"] interval = \"1s\" }"
@@ -202,6 +223,9 @@ test_compose() {
     sed -i '$a\      - http-response set-header X-Edited yes' "$work/deploy/compose/haproxy/registry-haproxy.yaml"
     quiet_compose exec -T haproxy sh -c 'kill -HUP 1'
     await 1 sh -c 'curl -sI http://127.0.0.1:8080/ | grep -ci ^x-edited'
+    sed -i s/X-Edited/X-Reloaded/ "$work/deploy/compose/haproxy/registry-haproxy.yaml"
+    quiet_compose exec -T haproxy registry-haproxy reload -config /config/registry-haproxy.yaml
+    [[ $(curl -sI http://127.0.0.1:8080/) == *x-reloaded* ]] || fail "the reload returned before HAProxy served the edit"
     quiet_compose exec -T haproxy registry-haproxy status -config /config/registry-haproxy.yaml
 
     for service in $("${compose[@]}" config --services); do
@@ -230,7 +254,7 @@ test_compose() {
 
 if ((!$#)); then
     set -- default_command tools_of_consuls_image data_dir_owned_by_root privileged_port read_only_with_any_user \
-        root_without_capabilities readiness_lines test_cluster compose
+        root_without_capabilities shell_command home_of_scripts readiness_lines test_cluster compose
     # Podman has no socket by default.
     [[ ${docker[0]} == *podman ]] || set -- docker_check "$@"
 fi

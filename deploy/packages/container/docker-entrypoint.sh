@@ -49,6 +49,11 @@ exec_unprivileged() {
     if [ -n "${CONSUL_ALLOW_PRIVILEGED_PORTS+set}" ]; then
         set -- --inh-caps +net_bind_service --ambient-caps +net_bind_service "$@"
     fi
+    # The engine has set HOME for root, unless the container has a value of its own.
+    if [ "${HOME:-/root}" = /root ]; then
+        HOME=$(getent passwd "$_registry_uid" | cut -d : -f 6)
+        export HOME="${HOME:-/}"
+    fi
     exec setpriv --reuid "$_registry_uid" --regid "$_registry_gid" --clear-groups "$@"
 }
 
