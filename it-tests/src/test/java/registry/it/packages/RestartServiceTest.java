@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Launcher.Result;
 
@@ -40,7 +41,7 @@ class RestartServiceTest {
         Path defaults = Files.writeString(directory.resolve("default"), "");
         Files.writeString(
                 directory.resolve("restart-service"),
-                Files.readString(SCRIPT).replaceAll("(-r|\\.) /etc/default/registry", "$1 " + defaults));
+                Files.readString(SCRIPT).replace("/etc/default/registry 2>", defaults + " 2>"));
         writeStub("sleep", "");
     }
 
@@ -113,6 +114,27 @@ class RestartServiceTest {
         assertThat(run("leader n1, 3 servers, 8 services", registry + prints(STATE.formatted(1)))
                         .all())
                 .isEqualTo("restart registry.service\n");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "CONSUL_CACERT=/a b/($c)=.pem",
+                "CONSUL_CACERT='/a b/($c)=.pem'",
+                " CONSUL_CACERT = \"/a b/($c)=.pem\" \r"
+            })
+    void readsEnvironmentFileWithSyntaxOfSystemd(String assignment) throws Exception {
+        Files.write(
+                directory.resolve("default"),
+                List.of(
+                        "; the site's settings",
+                        "REGISTRY_JAVA_OPTS=-Xms64m -Dsite=(north)",
+                        "CONSUL_CACERT=/overridden",
+                        assignment,
+                        "#CONSUL_CACERT=/disabled"));
+        String registry = "[ \"$CONSUL_CACERT\" = '/a b/($c)=.pem' ] || exit\n";
+        Result result = run("leader n1, 3 servers, 8 services", registry + prints(STATE.formatted(1)));
+        assertThat(result.all()).isEqualTo("restart registry.service\n");
     }
 
     @ParameterizedTest
