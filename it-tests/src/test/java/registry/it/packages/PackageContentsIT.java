@@ -106,7 +106,13 @@ final class PackageContentsIT {
 
         try (Stream<Path> paths = Files.walk(etc)) {
             assertThat(paths.skip(1).map(path -> etc.relativize(path).toString()))
-                    .containsExactlyInAnyOrder("default", "default/registry", "registry-haproxy.yaml");
+                    .containsExactlyInAnyOrder(
+                            "default",
+                            "default/registry",
+                            "needrestart",
+                            "needrestart/conf.d",
+                            "needrestart/conf.d/registry.conf",
+                            "registry-haproxy.yaml");
         }
     }
 
