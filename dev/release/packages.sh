@@ -121,7 +121,7 @@ for package in registry-agent registry-haproxy registry-as-consul; do
 done
 cp -R README.md CHANGELOG.md docs "$agent/usr/share/doc/registry-agent"
 cp -R "$home/etc" "$agent/usr/share/doc/registry-agent/examples"
-# The package installs the units in systemd's directory, so keep only the optional drop-in file as an example.
+# The package installs the units in systemd's directory, so keep only the optional drop-in files as examples.
 rm "$agent/usr/share/doc/registry-agent/examples/systemd"/*.service
 
 # Builds the package $1. The other arguments are additional lines of its control file.

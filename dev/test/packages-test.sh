@@ -4,7 +4,7 @@
 # root, debootstrap, micromamba, openssl, Python 3 and rpm. The first run downloads Debian's packages.
 #   dev/test/packages-test.sh          runs all parts
 #   dev/test/packages-test.sh PART...  runs only the named parts. Name them in this order:
-#                                 one consul legacy cluster haproxy upgrade alerts rpm dnf migration
+#                                 one ping needrestart consul legacy cluster haproxy upgrade alerts rpm dnf migration
 #   EARLIER=/DIR dev/test/packages-test.sh cluster upgrade     starts with the packages of an earlier version
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -29,7 +29,8 @@ make_base() {
     cp -L /etc/resolv.conf "$base.new/etc/resolv.conf"
     DEBIAN_FRONTEND=noninteractive chroot "$base.new" sh -ec '
         apt-get -qq update
-        apt-get -qq install --download-only bind9-dnsutils certbot createrepo-c dnf dnf-plugins-core haproxy python3 rpm rsyslog >/dev/null
+        apt-get -qq install --download-only bind9-dnsutils certbot createrepo-c dnf dnf-plugins-core haproxy iputils-ping needrestart \
+            python3 rpm rsyslog >/dev/null
         cd /var/cache
         for name in pebble prometheus; do
             apt-get -qq download $name
@@ -48,7 +49,7 @@ if [[ -z ${PACKAGES_TEST-} ]]; then
     ls "$packages"/registry-agent_*.deb >/dev/null 2>&1 || die "no packages found. To build them: make packages"
     rm -rf "$work"
     mkdir -p "$work"
-    compgen -G "$base/var/cache/apt/archives/dnf_*" >/dev/null || make_base
+    compgen -G "$base/var/cache/apt/archives/needrestart_*" >/dev/null || make_base
     CONSUL=$(sh dev/install/consul.sh) || die "Consul is not available. Install micromamba, or set CONSUL"
     export CONSUL
     # The namespaces ensure that all processes and mounts are removed when this script exits.
@@ -161,6 +162,8 @@ part_one() {
     within 30 one 'test "$(systemctl show -p ActiveState -p NRestarts registry | sort | xargs)" = "ActiveState=failed NRestarts=0"
         journalctl -o cat -t registry >/tmp/log; cat /tmp/log; test "$(wc -l </tmp/log)" = 1; grep -q "registry setup" /tmp/log'
     follow "$install_page" 'Install the packages'
+    # The test needs procps, but the packages do not depend on it.
+    on_host one 'rm /bin/kill'
     follow "$install_page" 'Start a single server'
     within 60 one "$leader"
     within 60 one 'registry catalog services | grep -qx ssh'
@@ -198,11 +201,57 @@ part_one() {
     say 'one: ok'
 }
 
+# Runs a ping check without and with its drop-in. Debian 12's ping has the file capability CAP_NET_RAW.
+part_ping() {
+    local check='curl -s localhost:8500/v1/agent/checks | jq -r ".ping | .Status + .Output" | grep'
+    boot ping 10.0.0.13
+    must ping 'apt install ./registry-agent_*.deb iputils-ping
+        registry setup -server -acl=false -bind=127.0.0.1
+        echo "enable_local_script_checks = true
+            check { name = \"ping\" args = [\"ping\", \"-c1\", \"127.0.0.1\"] interval = \"1s\" }" >/etc/consul.d/ping.hcl
+        systemctl start registry'
+    within 60 ping "$check '^critical.*not permitted'"
+    must ping 'install -D -m 644 -t /etc/systemd/system/registry.service.d /usr/share/doc/registry-agent/examples/systemd/checks-with-ping.conf
+        systemctl daemon-reload; systemctl restart registry
+        systemctl show -p AmbientCapabilities registry | grep cap_net_bind_service'
+    within 60 ping "$check ^passing"
+    power_off ping
+    say 'ping: ok'
+}
+
+# Checks that needrestart, in the automatic mode that Ubuntu uses, restarts an outdated Consul but not registry's agent.
+part_needrestart() {
+    # Replaces the executable of the unit $1, and prints whether needrestart then restarts the unit.
+    local outcome='outcome() {
+        pid=$(systemctl show -p MainPID --value $1); file=$(readlink /proc/$pid/exe)
+        cp -p $file $file.new; mv $file.new $file
+        needrestart -l -r a >needrestart.log 2>&1; cat needrestart.log >&2; grep -q $1.service needrestart.log
+        [ "$(systemctl show -p MainPID --value $1)" = $pid ] && echo deferred || echo restarted
+    }'
+    boot needrestart 10.0.0.14
+    cp "$CONSUL" "$work/needrestart/root/usr/local/bin/hashicorp-consul"
+    must needrestart "$outcome"'
+        apt install --no-install-recommends ./registry-agent_*.deb needrestart
+        registry setup -server -acl=false -bind=127.0.0.1
+        systemctl start registry
+        test "$(outcome registry)" = deferred
+        systemctl stop registry
+        # As on a migrated host without registry-as-consul, the unit belongs to the site.
+        systemd-run --unit consul --service-type notify registry agent -server -bootstrap -bind 127.0.0.1 -data-dir /srv/consul
+        test "$(outcome consul)" = deferred
+        systemctl stop consul
+        systemd-run --unit consul --service-type exec hashicorp-consul agent -dev
+        test "$(outcome consul)" = restarted'
+    power_off needrestart
+    say 'needrestart: ok'
+}
+
 # Sets up a new host with files that were written for HashiCorp's package.
 part_consul() {
     boot consul 10.0.0.16
     on_host consul 'apt install ./registry-agent_*.deb ./registry-as-consul_*.deb
         echo "data_dir = \"/opt/consul\" server = true bootstrap_expect = 1 ports { dns = 53 }" >/etc/consul.d/consul.hcl
+        rm /bin/kill
         echo RACK=7 >>/etc/default/registry
         echo SITE=north >/etc/consul.d/consul.env
         systemctl enable --now consul' >"$work/last" 2>&1 || die "$(cat "$work/last")"
@@ -382,7 +431,9 @@ part_upgrade() {
         cp "$work/registry-agent_new.deb" "$work/$name/root/root/new"
     done
     for name in s1 s2 s3; do
-        on_host "$name" 'echo "$CONSUL_HTTP_TOKEN" >registry-token; sed -i "s/^#REGISTRY_UPGRADE_TOKEN_FILE/REGISTRY_UPGRADE_TOKEN_FILE/" /etc/default/registry'
+        on_host "$name" 'echo "$CONSUL_HTTP_TOKEN" >registry-token; sed -i "s/^#REGISTRY_UPGRADE_TOKEN_FILE/REGISTRY_UPGRADE_TOKEN_FILE/" /etc/default/registry
+            # These lines are valid for systemd, but not for a shell.
+            printf "%s\n" "; tuning" "REGISTRY_JAVA_OPTS=-Xss1m -Dsite=(north)" >>/etc/default/registry'
     done
     on_host s1 'curl -sf -X PUT -d kept localhost:8500/v1/kv/kept >/dev/null'
     for name in s1 web1; do
@@ -500,7 +551,7 @@ part_rpm() {
 . dev/test/migration/dnf.sh
 
 parts=("$@")
-((${#parts[@]})) || parts=(one consul legacy cluster haproxy upgrade alerts rpm dnf migration)
+((${#parts[@]})) || parts=(one ping needrestart consul legacy cluster haproxy upgrade alerts rpm dnf migration)
 for part in "${parts[@]}"; do
     "part_$part"
 done
