@@ -8,7 +8,7 @@ spec:
   serviceName: registry-server
   replicas: 3
   # No server is ready without a quorum. The default policy, OrderedReady, would wait for the first pod forever.
-  # Rolling updates still replace one pod at a time.
+  # Rolling updates still replace one pod at a time, but they do not wait for an unready pod with a lower number.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
