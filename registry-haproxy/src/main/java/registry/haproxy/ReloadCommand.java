@@ -1,12 +1,10 @@
 package registry.haproxy;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import registry.common.cli.Flags;
-import registry.common.os.Libc;
+import registry.common.os.Signal;
 import registry.common.task.Clock;
 import registry.haproxy.config.ConfigSource;
 import registry.haproxy.config.ControllerConfig;
@@ -18,7 +16,6 @@ final class ReloadCommand {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
-    private static final int SIGHUP = 1;
 
     private final Path dataDir;
     private final Clock clock;
@@ -75,15 +72,8 @@ final class ReloadCommand {
         throw new IOException(timeoutError);
     }
 
-    /** Sends SIGHUP, for which Java has no API. */
     private static void hangUp(long pid) throws IOException {
-        int result;
-        try {
-            result = (int) Libc.function("kill", JAVA_INT, JAVA_INT, JAVA_INT).invoke((int) pid, SIGHUP);
-        } catch (Throwable e) {
-            throw new IOException("failed to signal process %d: %s".formatted(pid, e), e);
-        }
-        if (result != 0) {
+        if (!Signal.HUP.send(pid)) {
             throw new IOException("failed to signal process %d; run this command as its user".formatted(pid));
         }
     }
