@@ -40,8 +40,8 @@ final class CommandSource implements AddressSource {
             Thread outputReader = output.startReading(process.getInputStream());
             process.waitFor();
             Subprocesses.killBackgroundProcesses(process);
-            outputReader.join();
-            errorReader.join();
+            Subprocesses.awaitOutput(outputReader, process.getInputStream());
+            Subprocesses.awaitOutput(errorReader, process.getErrorStream());
         } catch (InterruptedException e) {
             Subprocesses.kill(command, process);
             throw e;

@@ -96,6 +96,15 @@ class BackgroundProcessesTest {
     }
 
     @Test
+    void addressLookupDoesNotWaitForDaemonThatHoldsItsOutput() throws Exception {
+        Path script = Files.writeString(
+                directory.resolve("lookup"), "setsid " + hang + " &" + untilStarted(1) + "echo 10.0.0.1");
+
+        assertThat(AutoJoinEntry.parse("exec=sh " + script).lookUp(Map.of())).hasSize(1);
+        assertThat(running()).hasSize(1);
+    }
+
+    @Test
     void killedHandlerLosesItsOrphans() throws Exception {
         var call = new FutureTask<>(() -> handle("(%1$s &); (timeout 600 %1$s &); sleep 600".formatted(hang)));
         Thread thread = Thread.startVirtualThread(call);

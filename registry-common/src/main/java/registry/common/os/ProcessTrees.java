@@ -46,6 +46,10 @@ public final class ProcessTrees {
 
     /** Lists the root first, so that a shell cannot start its next command when a child exits. */
     private static Stream<ProcessHandle> tree(ProcessHandle root) {
+        // The ID of a process that has exited may belong to another one.
+        if (!root.isAlive()) {
+            return Stream.empty();
+        }
         boolean leadsSession = ProcessStat.of(root.pid())
                 .filter(stat -> stat.session() == root.pid())
                 .isPresent();

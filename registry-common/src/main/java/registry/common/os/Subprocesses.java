@@ -1,5 +1,6 @@
 package registry.common.os;
 
+import java.io.InputStream;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -65,14 +66,19 @@ public final class Subprocesses {
             } else {
                 kill(key, process, startNanos);
             }
-            if (!reader.join(OUTPUT_DRAIN_TIMEOUT)) {
-                // A daemon, or a process that cannot be killed, still holds the pipe open.
-                process.getInputStream().close();
-            }
+            awaitOutput(reader, process.getInputStream());
             return hasExited ? OptionalInt.of(process.exitValue()) : OptionalInt.empty();
         } catch (InterruptedException e) {
             kill(key, process, startNanos);
             throw e;
+        }
+    }
+
+    /** Waits up to a second for the thread that reads a pipe of an exited or killed command. */
+    public static void awaitOutput(Thread reader, InputStream pipe) throws IOException, InterruptedException {
+        if (!reader.join(OUTPUT_DRAIN_TIMEOUT)) {
+            // A daemon, or a process that cannot be killed, still holds the pipe open.
+            pipe.close();
         }
     }
 
