@@ -25,9 +25,11 @@ final class ClientRestartIT {
     private static final Duration MAX_TOLERATED_DOWNTIME = Duration.ofSeconds(5);
 
     @Test
-    void documentedRestartsKeepServicesAndLocks(@TempDir Path runtime) throws Exception {
+    void documentedRestartsKeepServicesAndLocks(@TempDir Path installation) throws Exception {
         Path javaHome = Path.of(System.getProperty("java.home"));
-        Path java = Files.createDirectory(runtime.resolve("bin")).resolve("java");
+        Files.createSymbolicLink(installation.resolve("lib"), Launcher.home().resolve("lib"));
+        Path runtime = installation.resolve("runtime");
+        Path java = Files.createDirectories(runtime.resolve("bin")).resolve("java");
         Files.createSymbolicLink(runtime.resolve("lib"), javaHome.resolve("lib"));
         Files.createSymbolicLink(runtime.resolve("release"), javaHome.resolve("release"));
         install(java);

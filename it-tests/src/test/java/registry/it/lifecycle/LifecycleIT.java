@@ -22,6 +22,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
@@ -92,17 +94,22 @@ final class LifecycleIT {
     }
 
     /**
-     * The agent must not leave the cluster on SIGTERM after a package upgrade, which the test simulates by deleting the
-     * agent's {@code java} executable. The agent is restarted immediately after an upgrade, so its sessions and
-     * services must be preserved.
+     * A package upgrade replaces the bundled runtime and restarts the agent, whose sessions and services must be
+     * preserved. An update of the host's Java must not affect SIGTERM. The test simulates both by deleting the agent's
+     * {@code java} executable.
      */
-    @Test
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
     @Tag("jvm")
-    void doesNotLeaveDuringPackageUpgrade(@TempDir Path runtime) throws Exception {
+    void leavesOnTerminateUnlessBundledRuntimeWasReplaced(boolean isBundled, @TempDir Path home) throws Exception {
         Path jdk = Path.of(System.getProperty("java.home"));
-        Path java = Files.createDirectory(runtime.resolve("bin")).resolve("java");
+        Path runtime = home.resolve("runtime");
+        Path java = Files.createDirectories(runtime.resolve("bin")).resolve("java");
         Files.copy(jdk.resolve("bin/java"), java, StandardCopyOption.COPY_ATTRIBUTES);
         Files.createSymbolicLink(runtime.resolve("lib"), jdk.resolve("lib"));
+        if (isBundled) {
+            Files.createSymbolicLink(home.resolve("lib"), Launcher.home().resolve("lib"));
+        }
         try (AgentProcess agent = fastLeavingAgent()
                 .with("leave_on_terminate", true)
                 .environment("REGISTRY_JAVA", runtime.toString())
@@ -110,7 +117,7 @@ final class LifecycleIT {
             Files.delete(java);
             agent.signal("TERM");
             assertThat(agent.awaitExit(WAIT_TIMEOUT)).isZero();
-            assertThat(agent.log()).contains("signal=terminated graceful=false");
+            assertThat(agent.log()).contains("signal=terminated graceful=" + !isBundled);
         }
     }
 

@@ -3,6 +3,7 @@ package registry.agent.process;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,21 +39,28 @@ public final class Signals {
     /** Installs the SIGINT and SIGTERM handlers, which request an orderly shutdown. */
     public void installShutdownHandlers(Shutdown shutdown, ProcessConfig config) {
         install("INT", () -> onShutdownSignal(shutdown, "interrupt", !config.skipLeaveOnInterrupt()));
-        install(
-                "TERM",
-                () -> onShutdownSignal(shutdown, "terminated", config.leaveOnTerminate() && !isExecutableReplaced()));
+        boolean isBundled = executable().filter(Signals::isInInstallation).isPresent();
+        install("TERM", () -> {
+            // A package upgrade replaces the bundled runtime and restarts the agent, which must stay in the cluster.
+            // An update of the host's Java does not announce a restart.
+            boolean isUpgrade =
+                    isBundled && executable().filter(Files::notExists).isPresent();
+            onShutdownSignal(shutdown, "terminated", config.leaveOnTerminate() && !isUpgrade);
+        });
     }
 
-    /**
-     * Returns whether this process's executable has been replaced, as in a package upgrade. In that case, SIGTERM does
-     * not make the agent leave the cluster, because the new version is about to start.
-     */
-    private static boolean isExecutableReplaced() {
+    /** Returns the path of this process's executable. Linux appends " (deleted)" once the file has been replaced. */
+    private static Optional<Path> executable() {
         try {
-            return Files.notExists(Files.readSymbolicLink(Path.of("/proc/self/exe")));
+            return Optional.of(Files.readSymbolicLink(Path.of("/proc/self/exe")));
         } catch (IOException unknown) {
-            return false;
+            return Optional.empty();
         }
+    }
+
+    /** Returns whether the executable is in {@code runtime/bin} of an installation of registry. */
+    private static boolean isInInstallation(Path executable) {
+        return Files.exists(executable.resolveSibling("../../lib/launcher.sh"));
     }
 
     /**
