@@ -1,8 +1,14 @@
 package registry.api.json;
 
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.charset.CodingErrorAction;
+import java.nio.charset.StandardCharsets;
+
 /** Helpers for strings whose length a client controls. */
 public final class Strings {
     private static final int OBJECT_OVERHEAD_BYTES = 48;
+    private static final int MAX_UTF8_BYTES_PER_CHAR = 3;
 
     private Strings() {}
 
@@ -13,6 +19,19 @@ public final class Strings {
         }
         boolean splitsPair = Character.isHighSurrogate(text.charAt(maxLength - 1));
         return text.substring(0, splitsPair ? maxLength - 1 : maxLength);
+    }
+
+    /** Returns the longest prefix of whole characters that takes at most {@code maxBytes} in UTF-8. */
+    public static String truncateUtf8(String text, int maxBytes) {
+        if ((long) text.length() * MAX_UTF8_BYTES_PER_CHAR <= maxBytes) {
+            return text;
+        }
+        CharBuffer input = CharBuffer.wrap(text);
+        StandardCharsets.UTF_8
+                .newEncoder()
+                .onMalformedInput(CodingErrorAction.REPLACE)
+                .encode(input, ByteBuffer.allocate(maxBytes), /* endOfInput= */ true);
+        return text.substring(0, input.position());
     }
 
     /** Returns an upper bound on the heap that the string occupies, in bytes. */

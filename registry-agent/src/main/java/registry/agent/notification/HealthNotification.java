@@ -1,15 +1,13 @@
 package registry.agent.notification;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
-import java.nio.ByteBuffer;
-import java.nio.CharBuffer;
-import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.HealthSummary.State;
+import registry.api.json.Strings;
 
 /**
  * The input of a health watch's handler.
@@ -17,8 +15,8 @@ import registry.api.HealthSummary.State;
  * @param text the changes as a chat message. Slack-compatible webhooks require the lowercase name.
  */
 public record HealthNotification(@JsonProperty("text") String text, String datacenter, List<Change> changes) {
-    /** The size limit of the text, including separators. ntfy rejects more than 4096 bytes. */
-    public static final int MAX_TEXT_BYTES = 4000;
+    /** The size limit of the text, including separators. Discord rejects more than 2,000 characters. */
+    public static final int MAX_TEXT_BYTES = 2000;
 
     private static final String SEPARATOR = "\n\n";
     private static final String ELLIPSIS = "...";
@@ -67,8 +65,7 @@ public record HealthNotification(@JsonProperty("text") String text, String datac
     }
 
     private static String truncate(String text, int maxBytes) {
-        CharBuffer input = CharBuffer.wrap(text);
-        StandardCharsets.UTF_8.newEncoder().encode(input, ByteBuffer.allocate(maxBytes - ELLIPSIS.length()), true);
-        return input.hasRemaining() ? text.substring(0, input.position()) + ELLIPSIS : text;
+        String kept = Strings.truncateUtf8(text, maxBytes - ELLIPSIS.length());
+        return kept.length() == text.length() ? text : kept + ELLIPSIS;
     }
 }

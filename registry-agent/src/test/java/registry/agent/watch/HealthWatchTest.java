@@ -24,7 +24,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.config.WatchDefinition;
-import registry.agent.notification.HealthNotification;
 import registry.agent.notification.Inventory;
 import registry.api.HaproxyReport;
 import registry.api.HealthSummary;
@@ -318,15 +317,13 @@ class HealthWatchTest {
     }
 
     @Test
-    void splitsLargeOutageIntoMessagesThatNtfyAccepts() {
+    void splitsLargeOutageIntoMessagesThatDiscordAccepts() {
         run(
                 60,
                 IntStream.range(0, 25)
                         .mapToObj(i -> down(Kind.CHECKS_FAILING, "s" + i, "\uD83D\uDD25".repeat(5000)))
                         .toArray(Problem[]::new));
-        assertThat(texts())
-                .hasSize(3)
-                .allMatch(text -> text.getBytes(UTF_8).length <= HealthNotification.MAX_TEXT_BYTES);
+        assertThat(texts()).hasSize(3).allMatch(text -> text.getBytes(UTF_8).length <= 2000);
         assertThat(String.join("\n", texts()).lines())
                 .filteredOn(line -> line.startsWith("[DOWN] "))
                 .doesNotHaveDuplicates()
