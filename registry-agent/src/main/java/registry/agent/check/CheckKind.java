@@ -20,13 +20,16 @@ public record CheckKind(
         boolean hasInterval,
         Predicate<CheckDefinition> matches,
         @Nullable Class<? extends Check> check) {
-    /** All check types in order of precedence. The first type that matches a definition applies. */
+    /**
+     * All check types in order of precedence. The first type that matches a definition applies. The order of the probes
+     * is that of Consul's {@code Agent.addCheck}.
+     */
     public static final List<CheckKind> ALL = List.of(
-            new CheckKind("grpc", GrpcCheck.class),
             new CheckKind("http", HttpCheck.class),
             new CheckKind("ttl", false, CheckDefinition::hasTtl, null),
             new CheckKind("tcp", TcpCheck.class),
             new CheckKind("udp", UdpCheck.class),
+            new CheckKind("grpc", GrpcCheck.class),
             new CheckKind("alias", false, CheckDefinition::isAlias, RemoteAliasCheck.class),
             new CheckKind("docker", true, CheckKind::isInContainer, DockerCheck.class),
             new CheckKind("script", true, CheckDefinition::isScript, ScriptCheck.class),

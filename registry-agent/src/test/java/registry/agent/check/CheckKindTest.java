@@ -19,7 +19,10 @@ class CheckKindTest {
             value = {
                 "{}|``",
                 "{'HTTP':'a'}|``",
-                "{'Interval':'1s','GRPC':'a','HTTP':'a','TCP':'a'}|grpc",
+                "{'Interval':'1s','GRPC':'a','HTTP':'a','TCP':'a'}|http",
+                "{'Interval':'1s','GRPC':'a','TCP':'a'}|tcp",
+                "{'Interval':'1s','GRPC':'a','UDP':'a'}|udp",
+                "{'Interval':'1s','GRPC':'a','ScriptArgs':['a'],'H2PING':'a'}|grpc",
                 "{'Interval':'1s','HTTP':'a','TTL':'1s'}|http",
                 "{'Interval':'1s','TCP':'a','TTL':'1s'}|ttl",
                 "{'Interval':'1s','TCP':'a','UDP':'a'}|tcp",
