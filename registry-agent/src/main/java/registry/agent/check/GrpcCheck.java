@@ -29,6 +29,9 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
     /** The size of the prefix before each message: a compression flag (1 byte) and the length (4 bytes). */
     private static final int MESSAGE_PREFIX_BYTES = 5;
 
+    /** The largest value of {@code grpc-timeout}, which has at most eight digits. */
+    private static final long MAX_TIMEOUT_MILLIS = 99_999_999;
+
     private static final int SERVICE_FIELD = 1;
 
     /** The protobuf tag of the response's status: field 1, varint. */
@@ -89,6 +92,7 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
                 .host(authority(context))
                 .path("/grpc.health.v1.Health/Check");
         HttpFields fields = HttpFields.build()
+                .add("grpc-timeout", Math.clamp(context.timeout().toMillis(), 1, MAX_TIMEOUT_MILLIS) + "m")
                 .add("content-type", CONTENT_TYPE)
                 .add("te", "trailers")
                 .add("user-agent", "Consul Health Check");
@@ -107,14 +111,14 @@ record GrpcCheck(String grpc, boolean grpcUseTls) implements Check {
 
     /** Throws unless the call ended with the gRPC status OK. */
     private static void requireSuccess(Http2Connection.Response response) throws IOException {
-        String contentType = Objects.toString(response.headers().get("content-type"), "");
-        if (!contentType.startsWith(CONTENT_TYPE)) {
-            throw new IOException("not a gRPC response: HTTP status %d, content-type \"%s\""
-                    .formatted(response.status(), contentType));
-        }
         String code = response.trailers().get("grpc-status");
         if (code == null) {
-            throw new IOException("the server ended the call without a grpc-status trailer");
+            String contentType = Objects.toString(response.headers().get("content-type"), "");
+            throw new IOException(
+                    contentType.startsWith(CONTENT_TYPE)
+                            ? "the server ended the call without a grpc-status trailer"
+                            : "not a gRPC response: HTTP status %d, content-type \"%s\""
+                                    .formatted(response.status(), contentType));
         }
         if (!code.equals("0")) {
             String encoded = Objects.toString(response.trailers().get("grpc-message"), "");

@@ -53,6 +53,9 @@ final class Http2Connection implements AutoCloseable {
     /**
      * A complete response.
      *
+     * @param status 0 if the headers are malformed
+     * @param headers empty if they are malformed. This does not fail the call, because gRPC servers send metadata with
+     *     leading or trailing spaces, which RFC 9113, section 8.2.1 forbids.
      * @param trailers the header block that ended the stream; empty if a DATA frame ended it
      */
     record Response(int status, HttpFields headers, byte[] body, HttpFields trailers) {}
@@ -199,8 +202,8 @@ final class Http2Connection implements AutoCloseable {
 
         @Override
         public void onHeaders(HeadersFrame frame) {
-            if (frame.getMetaData() instanceof MetaData.Failed) {
-                fail(INVALID_HEADERS);
+            if (frame.getMetaData() instanceof MetaData.Failed failed && frame.isEndStream()) {
+                fail(INVALID_HEADERS + ": " + failed.getFailure().getMessage());
             } else if (frame.getMetaData() instanceof MetaData.Response headers) {
                 response = headers;
             }

@@ -98,11 +98,22 @@ class GrpcCheckTest {
         serve(SETTINGS + HEADERS + SERVING + OK);
         new GrpcCheck(host + ":" + port, useTls).run(Checks.context(tls, Duration.ofSeconds(20), 4096));
 
+        assertThat(receivedRequest().getHttpURI().getAuthority()).isEqualTo(expected.replace("PORT", port));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"PT20.5S, 20500m", "PT48H, 99999999m"})
+    void sendsTimeoutToServer(Duration timeout, String expected) throws Exception {
+        serve(SETTINGS + HEADERS + SERVING + OK);
+        new GrpcCheck(address, false).run(Checks.context(null, timeout, 4096));
+
+        assertThat(receivedRequest().getHttpFields().get("grpc-timeout")).isEqualTo(expected);
+    }
+
+    private MetaData.Request receivedRequest() throws Exception {
         // The header block is followed by an empty gRPC message of five bytes.
         var block = StandardCharsets.ISO_8859_1.encode(received).limit(received.length() - 5);
-        var request = (MetaData.Request) new HpackDecoder(4096, () -> 0).decode(block);
-
-        assertThat(request.getHttpURI().getAuthority()).isEqualTo(expected.replace("PORT", port));
+        return (MetaData.Request) new HpackDecoder(4096, () -> 0).decode(block);
     }
 
     static Stream<Arguments> healthyResponses() {
@@ -110,6 +121,11 @@ class GrpcCheckTest {
                 argumentSet(
                         "split and padded DATA",
                         HEADERS + frame(0, 8, 1, "02" + "000000" + "ffff") + frame(0, 0, 1, "00020801") + OK),
+                argumentSet(
+                        "metadata with outer spaces",
+                        frame(1, 4, 1, HEADER_BLOCK + field("x-build", " a ") + "40" + text("grpc-status") + text("0"))
+                                + SERVING
+                                + frame(1, 5, 1, "be")),
                 argumentSet("graceful GOAWAY", goAway(1, 0) + HEADERS + SERVING + OK),
                 argumentSet("GOAWAY for the largest ID", HEADERS + goAway(0x7fffffff, 0) + SERVING + OK),
                 argumentSet(
@@ -153,6 +169,15 @@ class GrpcCheckTest {
                                 + frame(9, 0, 1, "00".repeat(9000)).repeat(3),
                         "not valid HTTP/2"),
                 arguments(frame(1, 5, 1, HEADER_BLOCK + field("UPPER", "case")), "invalid HTTP/2 headers"),
+                arguments(
+                        HEADERS + SERVING + frame(1, 5, 1, field("grpc-status", "0") + field("x-build", "a ")),
+                        "invalid HTTP/2 headers: Illegal header value"),
+                arguments(
+                        frame(1, 4, 1, HEADER_BLOCK + field("x-build", "a ")) + SERVING + frame(1, 5, 1, broken),
+                        "rpc error: code = Internal"),
+                arguments(
+                        frame(1, 4, 1, HEADER_BLOCK + field("x-build", "a ")) + frame(0, 1, 1, "00000000020801"),
+                        "not a gRPC response"),
                 arguments(SERVING + OK, "not valid HTTP/2"));
     }
 
