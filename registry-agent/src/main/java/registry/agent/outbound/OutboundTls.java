@@ -4,11 +4,13 @@ import java.io.IOException;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.security.cert.Certificate;
+import java.security.cert.CertificateParsingException;
 import java.security.cert.X509Certificate;
 import java.util.Collections;
 import java.util.List;
 import java.util.stream.Stream;
 import javax.net.ssl.SNIServerName;
+import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSession;
 import javax.net.ssl.SSLSessionContext;
@@ -16,6 +18,7 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.StandardConstants;
 import registry.common.net.IpAddresses;
 import registry.common.tls.ClientTls;
+import registry.common.tls.TlsError;
 
 /** TLS support for the connections of health checks and watch handlers. */
 public final class OutboundTls {
@@ -53,13 +56,35 @@ public final class OutboundTls {
             parameters.setServerNames(List.of(new ServerName(name)));
         }
         socket.setSSLParameters(parameters);
-        socket.startHandshake();
+        handshake(socket);
         List<X509Certificate> trusted = options.tls.load().trusted();
         if (!trusted.isEmpty()) {
             Certificate[] chain = socket.getSession().getPeerCertificates();
             TrustExpiry.check(Stream.of(chain).map(X509Certificate.class::cast).toList(), trusted);
         }
         return socket;
+    }
+
+    private static void handshake(SSLSocket socket) throws IOException {
+        try {
+            socket.startHandshake();
+        } catch (SSLException e) {
+            // The JDK parses more strictly than Go, and states the reason only in the cause.
+            if (e.getCause() instanceof CertificateParsingException cause) {
+                throw new SSLException(
+                        "failed to parse the server's certificate: %s; issue a new certificate, because tls_skip_verify does not skip parsing"
+                                .formatted(cause.getMessage()),
+                        e);
+            }
+            if (TlsError.NO_COMMON_PARAMETERS.matches(e)) {
+                throw new SSLException(
+                        e.getMessage()
+                                + ": the server may require a client certificate, or use a TLS version, a cipher suite "
+                                + "or a signature algorithm (such as MD5) that the agent does not support",
+                        e);
+            }
+            throw e;
+        }
     }
 
     /** A resumed session skips the verification, so an expired certificate would keep passing. */
