@@ -6,7 +6,6 @@ import java.io.OutputStream;
 import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.nio.ByteBuffer;
-import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
@@ -18,7 +17,6 @@ import registry.common.client.RegistryClient.Response;
 import registry.common.net.PercentEncoding;
 import registry.common.os.OutputTail;
 import registry.common.tls.ClientTls;
-import registry.common.util.ByteArrays;
 
 /**
  * A check that runs a command inside a container through the Docker API, which Podman also provides. The exit status is
@@ -102,7 +100,7 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
      */
     private static final class FrameDecoder extends OutputStream {
         private final OutputTail output;
-        private byte[] header = ByteArrays.NONE;
+        private final ByteBuffer header = ByteBuffer.allocate(FRAME_HEADER_BYTES);
         private long remainingPayload;
 
         FrameDecoder(OutputTail output) {
@@ -116,23 +114,16 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
 
         @Override
         public void write(byte[] bytes, int from, int length) {
-            int end = from + length;
-            for (int position = from; position < end; ) {
-                boolean inHeader = remainingPayload == 0;
-                int next = (int)
-                        Math.min(end, position + (inHeader ? FRAME_HEADER_BYTES - header.length : remainingPayload));
-                byte[] chunk = Arrays.copyOfRange(bytes, position, next);
-                position = next;
-                if (!inHeader) {
+            ByteBuffer input = ByteBuffer.wrap(bytes, from, length);
+            while (input.hasRemaining()) {
+                if (remainingPayload > 0) {
+                    byte[] chunk = new byte[(int) Math.min(input.remaining(), remainingPayload)];
+                    input.get(chunk);
                     output.write(chunk, chunk.length);
                     remainingPayload -= chunk.length;
-                    continue;
-                }
-                header = ByteArrays.of(header, chunk);
-                if (header.length == FRAME_HEADER_BYTES) {
-                    remainingPayload =
-                            Integer.toUnsignedLong(ByteBuffer.wrap(header).getInt(FRAME_LENGTH_OFFSET));
-                    header = ByteArrays.NONE;
+                } else if (!header.put(input.get()).hasRemaining()) {
+                    remainingPayload = Integer.toUnsignedLong(header.getInt(FRAME_LENGTH_OFFSET));
+                    header.clear();
                 }
             }
         }

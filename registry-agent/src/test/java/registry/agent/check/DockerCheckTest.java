@@ -82,6 +82,22 @@ class DockerCheckTest {
     }
 
     @Test
+    void decodesFramesThatArriveByteByByte() throws Exception {
+        engine.removeContext("/exec/e1/start");
+        engine.createContext("/exec/e1/start", call -> {
+            try (call) {
+                call.sendResponseHeaders(200, 0);
+                for (byte each : "\1\0\0\0\0\0\0\3all\2\0\0\0\0\0\0\3 ok".getBytes(UTF_8)) {
+                    call.getResponseBody().write(each);
+                    call.getResponseBody().flush();
+                }
+            }
+        });
+
+        assertThat(run("up")).isEqualTo(CheckResult.passing("all ok"));
+    }
+
+    @Test
     void timesOutWhenTheResponseNeverCompletes() throws Exception {
         try (var slow = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             Thread.startVirtualThread(new FutureTask<>(() -> {
