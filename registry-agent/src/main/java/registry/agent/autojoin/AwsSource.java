@@ -24,6 +24,18 @@ final class AwsSource implements AddressSource {
             "Action=DescribeInstances&Version=2016-11-15&MaxResults=1000&Filter.1.Name=%s&Filter.1.Value.1=%s"
                     + "&Filter.2.Name=instance-state-name&Filter.2.Value.1=running";
 
+    /**
+     * The domains other than amazonaws.com, by the prefix of a region's name. The AWS SDKs list them in
+     * partitions.json.
+     */
+    private static final Map<String, String> PARTITION_DOMAINS = Map.of(
+            "cn", "amazonaws.com.cn",
+            "eusc-de", "amazonaws.eu",
+            "eu-isoe", "cloud.adc-e.uk",
+            "us-iso", "c2s.ic.gov",
+            "us-isob", "sc2s.sgov.gov",
+            "us-isof", "csp.hci.ic.gov");
+
     private final Optional<String> configuredRegion;
     private final Optional<URI> configuredEndpoint;
     private final Optional<AwsCredentials> configuredCredentials;
@@ -72,7 +84,7 @@ final class AwsSource implements AddressSource {
     }
 
     static URI defaultEndpoint(String region) {
-        String domain = region.startsWith("cn-") ? "amazonaws.com.cn" : "amazonaws.com";
+        String domain = PARTITION_DOMAINS.getOrDefault(region.replaceFirst("-\\w+-\\d+$", ""), "amazonaws.com");
         return URI.create("https://ec2.%s.%s/".formatted(region, domain));
     }
 

@@ -142,6 +142,9 @@ class CloudProvidersTest {
     @ParameterizedTest
     @CsvSource({
         "eu-west-1, https://ec2.eu-west-1.amazonaws.com/",
+        "us-gov-west-1, https://ec2.us-gov-west-1.amazonaws.com/",
+        "us-isob-east-1, https://ec2.us-isob-east-1.sc2s.sgov.gov/",
+        "eusc-de-east-1, https://ec2.eusc-de-east-1.amazonaws.eu/",
         "cn-north-1, https://ec2.cn-north-1.amazonaws.com.cn/"
     })
     void derivesEndpointFromRegion(String region, String endpoint) {
