@@ -28,8 +28,7 @@ public final class SystemdStatus implements AutoCloseable {
     private static final Duration STATUS_INTERVAL = Duration.ofSeconds(2);
 
     private final SystemdNotifier systemd;
-    private final Loop loop = new Loop("systemd", Clock.PLATFORM, this::report);
-    private long lastPingNanos = Clock.PLATFORM.nanos();
+    private final Loop loop = new Loop("systemd", Clock.PLATFORM, _ -> report());
     private volatile Supplier<String> text = () -> "starting: opening the data directory";
     private volatile @Nullable RegistryClient api;
     private volatile boolean ready;
@@ -79,14 +78,10 @@ public final class SystemdStatus implements AutoCloseable {
         loop.close();
     }
 
-    private Duration report(long nowNanos) {
-        long watchdog = systemd.watchdog().toNanos();
-        // Ping well before the watchdog timeout, so that a slightly late ping still arrives in time.
-        long pingIntervalNanos = watchdog / 3;
+    private Duration report() {
         systemd.status(text.get());
-        if (ready && watchdog > 0 && nowNanos - lastPingNanos >= pingIntervalNanos && checkApi(pingIntervalNanos)) {
+        if (ready && systemd.isPingDue() && checkApi()) {
             systemd.alive();
-            lastPingNanos = nowNanos;
         }
         return interval();
     }
@@ -96,9 +91,9 @@ public final class SystemdStatus implements AutoCloseable {
         return watchdog == 0 ? STATUS_INTERVAL : Duration.ofNanos(Math.min(STATUS_INTERVAL.toNanos(), watchdog / 6));
     }
 
-    private boolean checkApi(long timeoutNanos) {
+    private boolean checkApi() {
         RegistryClient client = api;
-        if (client == null || probe(client, Duration.ofNanos(timeoutNanos))) {
+        if (client == null || probe(client, systemd.watchdog().dividedBy(3))) {
             return true;
         }
         log.warn(

@@ -90,15 +90,19 @@ public final class SystemdNotifier {
      * Tells systemd that the service is alive. Call this method at least three times per {@link #watchdog} timeout.
      *
      * <p>The first call sends {@code READY=1}. If sending fails, the next call retries. After that, a call sends a
-     * watchdog keep-alive if more than a third of the timeout has passed since the previous keep-alive.
+     * watchdog keep-alive if {@linkplain #isPingDue one is due}.
      */
     public synchronized void alive() {
-        long now = System.nanoTime();
         if (!ready) {
             ready = send("READY=1");
-        } else if (watchdogNanos > 0 && now - lastAlive > watchdogNanos / 3 && send("WATCHDOG=1")) {
-            lastAlive = now;
+        } else if (isPingDue() && send("WATCHDOG=1")) {
+            lastAlive = System.nanoTime();
         }
+    }
+
+    /** Returns whether the watchdog is enabled, and a third of its timeout has passed since the last keep-alive. */
+    public synchronized boolean isPingDue() {
+        return watchdogNanos > 0 && System.nanoTime() - lastAlive > watchdogNanos / 3;
     }
 
     /** Sets the status line that {@code systemctl status} shows. An unchanged line is not sent again. */

@@ -53,6 +53,20 @@ class SystemdNotifierTest {
     }
 
     @Test
+    void sendsNoPingBeforeItIsDue() throws Throwable {
+        String name = directory.resolve("notify").toString();
+        try (var systemd = new NotifySocket(name)) {
+            var notifier = notifier(Map.of("NOTIFY_SOCKET", name, "WATCHDOG_USEC", "3600000000"));
+            notifier.alive();
+            notifier.alive();
+
+            assertThat(notifier.isPingDue()).isFalse();
+            assertThat(systemd.receive()).isEqualTo("READY=1");
+            assertThat(systemd.receive()).isEmpty();
+        }
+    }
+
+    @Test
     void doesNothingWithoutSystemd() {
         var disabled = notifier(Map.of("WATCHDOG_USEC", "30000"));
         assertThat(disabled.isEnabled()).isFalse();
