@@ -212,18 +212,24 @@ final class SourceValidator {
             String found = maybeSecret ? typeOf(raw) : describe(raw);
             throw parseError(path, "%s, expected %s".formatted(found, shape.description()));
         }
-        switch (shape) {
+        return switch (shape) {
             case TEXTS -> texts(path, list(path, raw, shape.description()));
-            case TEXT_MAP -> texts(path, object(path, raw));
+            case TEXT_MAP -> texts(path, map(path, raw));
             case TEXTS_MAP -> {
-                for (Map.Entry<String, JsonNode> entry : object(path, raw).properties()) {
-                    String location = join(path, entry.getKey());
-                    texts(location, list(location, entry.getValue(), Scalar.TEXTS.description()));
+                ObjectNode checked = JsonNodeFactory.instance.objectNode();
+                for (Map.Entry<String, JsonNode> entry : map(path, raw).properties()) {
+                    JsonNode values = entry.getValue().isNull() ? checked.arrayNode() : entry.getValue();
+                    checked.set(entry.getKey(), scalar(join(path, entry.getKey()), values, Scalar.TEXTS));
                 }
+                yield checked;
             }
-            default -> {}
-        }
-        return raw;
+            default -> raw;
+        };
+    }
+
+    /** Returns a map. As in Consul, an empty list is an empty map, because some JSON encoders write both alike. */
+    private JsonNode map(String path, JsonNode raw) {
+        return raw.isArray() && raw.isEmpty() ? JsonNodeFactory.instance.objectNode() : object(path, raw);
     }
 
     private static boolean isInteger(JsonNode raw) {
@@ -246,20 +252,27 @@ final class SourceValidator {
         return raw;
     }
 
-    private void texts(String path, JsonNode container) {
-        for (int index = 0; container.isArray() && index < container.size(); index++) {
-            requireText(path + "[" + index + "]", container.get(index));
-        }
-        container.properties().forEach(entry -> requireText(join(path, entry.getKey()), entry.getValue()));
+    /** Returns a copy of a list or map in which every element is a string. */
+    private JsonNode texts(String path, JsonNode container) {
         if (container.size() > 10_000) {
             throw parseError(path, "%d elements, expected at most 10000".formatted(container.size()));
         }
+        if (container.isArray()) {
+            ArrayNode list = JsonNodeFactory.instance.arrayNode();
+            container.forEach(value -> list.add(text(path + "[" + list.size() + "]", value)));
+            return list;
+        }
+        ObjectNode map = JsonNodeFactory.instance.objectNode();
+        container.forEachEntry((key, value) -> map.put(key, text(join(path, key), value)));
+        return map;
     }
 
-    private void requireText(String path, JsonNode value) {
-        if (!value.isTextual()) {
+    /** Returns a string. As in Consul and in the HTTP API, null is an empty string. */
+    private String text(String path, JsonNode value) {
+        if (!value.isTextual() && !value.isNull()) {
             throw parseError(path, "%s, expected a string".formatted(typeOf(value)));
         }
+        return value.asText("");
     }
 
     private ConfigException parseError(String path, String message) {
