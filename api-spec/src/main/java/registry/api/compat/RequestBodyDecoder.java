@@ -119,7 +119,7 @@ public final class RequestBodyDecoder {
         return decodeError(
                 switch (cause) {
                     case JsonEOFException _ -> "unexpected EOF";
-                    case JsonProcessingException e -> e.getOriginalMessage();
+                    case JsonProcessingException e -> Json.message(e);
                     default -> String.valueOf(cause.getMessage());
                 });
     }
