@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectReader;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -24,6 +25,9 @@ import registry.common.os.DurableFiles;
 
 /** Finds configuration files and parses their JSON or HCL. */
 final class SourceReader {
+    /** The size limit of a file. It keeps a stray file, such as a KV export, from exhausting the heap in a reload. */
+    private static final int MAX_FILE_BYTES = 8 << 20;
+
     private static final ObjectReader READER =
             Json.mapper().reader().with(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
 
@@ -88,9 +92,16 @@ final class SourceReader {
         return new Source(name, Path.of(name), hcl, hcl ? parseHcl(name, text) : parse(name, text));
     }
 
-    static byte[] bytes(String name) {
-        try {
-            return Files.readAllBytes(Settings.path("config", name));
+    /** Limits the read instead of checking the file's size, because a pipe has no size and a file can grow. */
+    private static byte[] bytes(String name) {
+        try (InputStream in = Files.newInputStream(Settings.path("config", name))) {
+            byte[] bytes = in.readNBytes(MAX_FILE_BYTES + 1);
+            throwIf(
+                    bytes.length > MAX_FILE_BYTES,
+                    "failed to read %s: a configuration file is limited to %d MiB; split the file, or move it out of the configuration directory",
+                    name,
+                    MAX_FILE_BYTES >> 20);
+            return bytes;
         } catch (IOException e) {
             throw openFailed(name, e);
         }
@@ -125,10 +136,7 @@ final class SourceReader {
     }
 
     private static String describe(JsonProcessingException e) {
-        String message = String.valueOf(e.getOriginalMessage());
-        int details = message.indexOf(" (for ");
-        message = details < 0 ? message : message.substring(0, details);
-        message = Json.withoutUnquotedWord(message);
+        String message = Json.withoutUnquotedWord(Json.message(e));
         return Character.toLowerCase(message.charAt(0)) + message.substring(1);
     }
 
