@@ -1,7 +1,10 @@
 package registry.agent;
 
+import static java.util.Map.entry;
+
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
@@ -28,7 +31,8 @@ final class AgentStats {
             boolean encrypted) {
         SortedMap<String, SortedMap<String, String>> sections = new TreeMap<>();
         sections.put("agent", agent(local));
-        sections.put("build", section("prerelease", "", "revision", "", "version", ConsulVersion.TEXT));
+        sections.put(
+                "build", section(entry("prerelease", ""), entry("revision", ""), entry("version", ConsulVersion.TEXT)));
         var consul = server == null ? client(membership) : consul(config, server, datacenters);
         consul.put("acl", config.acl().server().enabled() ? "enabled" : "disabled");
         sections.put("consul", consul);
@@ -40,11 +44,11 @@ final class AgentStats {
         return sections;
     }
 
-    /** Builds a section from alternating keys and values. */
-    private static SortedMap<String, String> section(Object... keysAndValues) {
+    @SafeVarargs
+    private static SortedMap<String, String> section(Map.Entry<String, ?>... entries) {
         SortedMap<String, String> section = new TreeMap<>();
-        for (int i = 0; i < keysAndValues.length; i += 2) {
-            section.put((String) keysAndValues[i], String.valueOf(keysAndValues[i + 1]));
+        for (Map.Entry<String, ?> entry : entries) {
+            section.put(entry.getKey(), String.valueOf(entry.getValue()));
         }
         return section;
     }
@@ -54,31 +58,27 @@ final class AgentStats {
         long scripts =
                 checks.stream().filter(check -> check.type().equals("script")).count();
         long ttls = checks.stream().filter(check -> check.type().equals("ttl")).count();
-        SortedMap<String, String> agent = section("check_monitors", scripts, "check_ttls", ttls);
-        agent.putAll(
-                section("checks", checks.size(), "services", local.services().size()));
-        return agent;
+        return section(
+                entry("check_monitors", scripts),
+                entry("check_ttls", ttls),
+                entry("checks", checks.size()),
+                entry("services", local.services().size()));
     }
 
     private static SortedMap<String, String> client(Membership membership) {
         long servers = membership.all().stream()
                 .filter(peer -> peer.server() && peer.state() == MembershipView.State.ALIVE)
                 .count();
-        return section("known_servers", servers, "server", false);
+        return section(entry("known_servers", servers), entry("server", false));
     }
 
     private static SortedMap<String, String> consul(AgentConfig config, Server server, int datacenters) {
         return section(
-                "bootstrap",
-                config.server().bootstrapExpect() == 1,
-                "known_datacenters",
-                datacenters,
-                "leader",
-                server.consensus().isReadyLeader(),
-                "leader_addr",
-                server.leaderAddress().orElse(""),
-                "server",
-                config.node().server());
+                entry("bootstrap", config.server().bootstrapExpect() == 1),
+                entry("known_datacenters", datacenters),
+                entry("leader", server.consensus().isReadyLeader()),
+                entry("leader_addr", server.leaderAddress().orElse("")),
+                entry("server", config.node().server()));
     }
 
     private static SortedMap<String, String> raft(Server server) {
@@ -94,43 +94,35 @@ final class AgentStats {
                                 .formatted(peer.voter() ? "Voter" : "Nonvoter", peer.id(), peer.address()))
                         .collect(Collectors.joining(" ", "[", "]")));
         raft.putAll(section(
-                "latest_configuration_index", 0,
-                "protocol_version", 3,
-                "protocol_version_max", 3,
-                "protocol_version_min", 0,
-                "snapshot_version_max", 1,
-                "snapshot_version_min", 0));
+                entry("latest_configuration_index", 0),
+                entry("protocol_version", 3),
+                entry("protocol_version_max", 3),
+                entry("protocol_version_min", 0),
+                entry("snapshot_version_max", 1),
+                entry("snapshot_version_min", 0)));
         return raft;
     }
 
     private static SortedMap<String, String> runtime() {
         int processors = Runtime.getRuntime().availableProcessors();
         return section(
-                "arch",
-                System.getProperty("os.arch", ""),
-                "cpu_count",
-                processors,
-                "max_procs",
-                processors,
-                "heap_used_percent",
-                HeapMonitor.ofProcess().percent(),
-                "goroutines",
-                Thread.activeCount(),
-                "os",
-                System.getProperty("os.name", "").toLowerCase(Locale.ROOT),
-                "version",
-                "java" + System.getProperty("java.version", ""));
+                entry("arch", System.getProperty("os.arch", "")),
+                entry("cpu_count", processors),
+                entry("max_procs", processors),
+                entry("heap_used_percent", HeapMonitor.ofProcess().percent()),
+                entry("goroutines", Thread.activeCount()),
+                entry("os", System.getProperty("os.name", "").toLowerCase(Locale.ROOT)),
+                entry("version", "java" + System.getProperty("java.version", "")));
     }
 
     private static SortedMap<String, String> serf(Membership membership, boolean encrypted) {
         List<Member> members = membership.members();
+        long failed = members.stream().filter(m -> m.status() == Member.FAILED).count();
+        long left = members.stream().filter(m -> m.status() == Member.LEFT).count();
         return section(
-                "encrypted", encrypted,
-                "failed",
-                        members.stream()
-                                .filter(m -> m.status() == Member.FAILED)
-                                .count(),
-                "left", members.stream().filter(m -> m.status() == Member.LEFT).count(),
-                "members", members.size());
+                entry("encrypted", encrypted),
+                entry("failed", failed),
+                entry("left", left),
+                entry("members", members.size()));
     }
 }
