@@ -2,21 +2,17 @@ package registry.agent.outbound;
 
 import java.io.IOException;
 import java.net.Socket;
-import java.nio.charset.StandardCharsets;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateParsingException;
 import java.security.cert.X509Certificate;
 import java.util.Collections;
 import java.util.List;
 import java.util.stream.Stream;
-import javax.net.ssl.SNIServerName;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSession;
 import javax.net.ssl.SSLSessionContext;
 import javax.net.ssl.SSLSocket;
-import javax.net.ssl.StandardConstants;
-import registry.common.net.IpAddresses;
 import registry.common.tls.ClientTls;
 import registry.common.tls.TlsError;
 
@@ -32,17 +28,6 @@ public final class OutboundTls {
     public record Options(ClientTls tls, String serverName) {}
 
     /**
-     * A host name for the SNI extension. As in Go, any name is accepted and a trailing dot is removed. The JDK's own
-     * SNI support is too strict: it omits names without a dot, and {@code SNIHostName} rejects underscores, which are
-     * common in container names.
-     */
-    private static final class ServerName extends SNIServerName {
-        ServerName(String name) {
-            super(StandardConstants.SNI_HOST_NAME, name.replaceFirst("\\.$", "").getBytes(StandardCharsets.UTF_8));
-        }
-    }
-
-    /**
      * Performs a TLS handshake on a socket from {@link TcpDialer} and returns the TLS socket. The caller must close
      * both {@code plain} and the returned socket.
      */
@@ -52,9 +37,6 @@ public final class OutboundTls {
         SSLSocket socket = options.tls.wrap(plain, name);
         SSLParameters parameters = socket.getSSLParameters();
         parameters.setApplicationProtocols(protocols);
-        if (!IpAddresses.isIp(name)) {
-            parameters.setServerNames(List.of(new ServerName(name)));
-        }
         socket.setSSLParameters(parameters);
         handshake(socket);
         List<X509Certificate> trusted = options.tls.load().trusted();
