@@ -11,6 +11,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -22,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 import registry.common.hcl.HclParser;
 import registry.common.os.DurableFiles;
+import registry.common.os.TextFiles;
 
 /** Finds configuration files and parses their JSON or HCL. */
 final class SourceReader {
@@ -87,7 +89,7 @@ final class SourceReader {
     }
 
     Source read(String name) {
-        byte[] text = bytes(name);
+        byte[] text = text(name).getBytes(StandardCharsets.UTF_8);
         boolean hcl = format.isEmpty() ? name.endsWith(".hcl") : format.equals("hcl");
         return new Source(name, Path.of(name), hcl, hcl ? parseHcl(name, text) : parse(name, text));
     }
@@ -104,6 +106,14 @@ final class SourceReader {
             return bytes;
         } catch (IOException e) {
             throw openFailed(name, e);
+        }
+    }
+
+    private static String text(String name) {
+        try {
+            return TextFiles.decode(bytes(name), name);
+        } catch (FileSystemException e) {
+            throw new ConfigException("failed to parse " + DurableFiles.explain(e));
         }
     }
 

@@ -1,5 +1,7 @@
 package registry.agent.process;
 
+import static registry.common.util.Plurals.count;
+
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.SocketTimeoutException;
@@ -153,9 +155,5 @@ public final class SystemdStatus implements AutoCloseable {
         return missing > 0
                 ? "waiting for %s: %d of %d found".formatted(count(missing, "more server"), servers.size(), expect)
                 : "waiting for a leader among " + count(servers.size(), "server");
-    }
-
-    private static String count(int number, String noun) {
-        return number + " " + noun + (number == 1 ? "" : "s");
     }
 }
