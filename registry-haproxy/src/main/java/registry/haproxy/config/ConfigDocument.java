@@ -64,7 +64,7 @@ final class ConfigDocument {
 
     /** Omits the indented lines of a YAML error, which quote the file and can show the token. */
     private static String describe(JsonProcessingException error) {
-        return Json.withoutUnquotedWord(error.getOriginalMessage())
+        return Json.withoutUnquotedWord(Json.message(error))
                 .lines()
                 .filter(line -> !line.isEmpty() && !line.startsWith(" "))
                 .collect(Collectors.joining(": "));
