@@ -112,19 +112,24 @@ class HttpCheckTest {
         assertThat(get(base + "/status/" + code).status()).hasToString(status);
     }
 
+    /** Opens no socket, so that a broken guard cannot make the test reach the host's metadata service. */
     @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "http://169.254.169.254/latest/meta-data",
-                "http://[::ffff:169.254.169.254]/",
-                "http://[fe80::1]/",
-                "http://[fd00:ec2::254]/",
-                "http://100.100.100.200/latest/meta-data",
-                "/metadata"
-            })
-    void restrictedCheckCannotReachCloudMetadata(String url) throws Exception {
-        server.createContext("/metadata", exchange -> {
-            exchange.getResponseHeaders().add("Location", "http://169.254.169.254/");
+    @ValueSource(strings = {"169.254.169.254", "::ffff:169.254.169.254", "fd00:ec2::254", "100.100.100.200"})
+    void restrictedCheckGetsNoAddressOfCloudMetadata(String host) throws Exception {
+        Duration timeout = Duration.ofSeconds(10);
+
+        assertThat(TcpDialer.resolve("tcp", host, timeout)).hasSize(1);
+        assertThatIOException()
+                .isThrownBy(() -> TcpDialer.runRestricted(() -> TcpDialer.resolve("tcp", host, timeout)))
+                .withMessageContaining("is a link-local address");
+    }
+
+    /** The address has no zone, so it names no host even if the guard is broken. */
+    @ParameterizedTest
+    @ValueSource(strings = {"http://[fe80::1]/", "/link-local"})
+    void restrictedCheckCannotReachLinkLocalAddress(String url) throws Exception {
+        server.createContext("/link-local", exchange -> {
+            exchange.getResponseHeaders().add("Location", "http://[fe80::1]/");
             respond(exchange, 302, "");
         });
         String from = url.startsWith("/") ? base + url : url;
