@@ -28,14 +28,14 @@ final class CheckCommand {
             System.out.print(ConfigSchema.text());
             return 0;
         }
-        Path file = HaproxyMain.configFile(flags);
-        ControllerConfig baseConfig = HaproxyMain.readConfig(flags);
+        Path file = CommonFlags.configFile(flags);
+        ControllerConfig baseConfig = CommonFlags.readConfig(flags);
         ControllerConfig config = PublishedServices.withExamples(baseConfig);
         SocketPaths.validateGenerated(config);
         String problem = ConfigFile.validationError(config);
         if (problem != null) {
             System.err.println(file + ": " + problem);
-            return HaproxyMain.EXIT_USAGE;
+            return ExitCode.USAGE;
         }
         System.out.println(file + " is valid: services=" + baseConfig.services().size());
         var renderer = new ConfigRenderer(config);
@@ -71,7 +71,7 @@ final class CheckCommand {
             boolean isInvalidFilter = e instanceof CatalogWatches.InvalidFilterException;
             String warning = isInvalidFilter ? "" : "warning: ";
             System.err.println(file + ": " + warning + message);
-            return isInvalidFilter ? HaproxyMain.EXIT_USAGE : 0;
+            return isInvalidFilter ? ExitCode.USAGE : 0;
         }
     }
 

@@ -18,7 +18,7 @@ final class DryRunCommand {
     private DryRunCommand() {}
 
     static int run(Flags flags) throws IOException, InterruptedException {
-        ControllerConfig config = PublishedServices.fetch(HaproxyMain.readConfig(flags));
+        ControllerConfig config = PublishedServices.fetch(CommonFlags.readConfig(flags));
         var desired = CatalogWatches.fetch(config);
         Path socket = config.haproxy().installation().socket();
         Worker worker;

@@ -1,13 +1,10 @@
 package registry.haproxy;
 
-import ch.qos.logback.classic.Level;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.security.Security;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.cli.CommandSpecs;
 import registry.common.cli.Flags;
@@ -15,17 +12,10 @@ import registry.common.cli.StandardOutput;
 import registry.common.os.AsyncLogStream;
 import registry.common.os.DurableFiles;
 import registry.common.os.HostEnvironment;
-import registry.haproxy.config.ConfigReader;
-import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.InvalidConfigException;
 
-/**
- * The entry point of {@code registry-haproxy}. The exit code is 0 on success, 1 if the command failed, and 2 for
- * invalid arguments or an invalid configuration.
- */
+/** The entry point of {@code registry-haproxy}. */
 public final class HaproxyMain {
-    static final int EXIT_FAILURE = 1;
-    static final int EXIT_USAGE = 2;
     static final CommandSpecs COMMANDS = new CommandSpecs(HaproxyMain.class, "+common");
     static final String PROGRAM = "registry-haproxy";
 
@@ -59,7 +49,7 @@ public final class HaproxyMain {
         int code = execute(args);
         Optional<String> outputError = StandardOutput.errorOf(System.out);
         outputError.ifPresent(System.err::println);
-        System.exit(code == 0 && outputError.isPresent() ? EXIT_FAILURE : code);
+        System.exit(code == 0 && outputError.isPresent() ? ExitCode.FAILURE : code);
     }
 
     public static int execute(String... args) {
@@ -70,13 +60,13 @@ public final class HaproxyMain {
             boolean helpRequested = List.of("-h", "-help", "--help").contains(name);
             if (!helpRequested && !name.isEmpty()) {
                 System.err.println(COMMANDS.unknownCommand(PROGRAM, "", name));
-                return EXIT_USAGE;
+                return ExitCode.USAGE;
             }
             (helpRequested ? System.out : System.err)
                     .printf(
                             "Usage: %s <command> [options]%n%nAvailable commands are:%n%s%n",
                             PROGRAM, COMMANDS.summaries(COMMANDS.names()));
-            return helpRequested ? 0 : EXIT_USAGE;
+            return helpRequested ? 0 : ExitCode.USAGE;
         }
         try {
             Flags flags = COMMANDS.flags(name);
@@ -87,32 +77,15 @@ public final class HaproxyMain {
             if (!flags.arguments().isEmpty()) {
                 System.err.println("Unexpected argument: " + flags.arguments().getFirst());
                 System.err.println(COMMANDS.shortUsage(PROGRAM, name));
-                return EXIT_USAGE;
+                return ExitCode.USAGE;
             }
             return action.run(flags);
         } catch (Flags.UsageException e) {
             System.err.println(COMMANDS.flagError(PROGRAM, name, e));
-            return EXIT_USAGE;
+            return ExitCode.USAGE;
         } catch (IOException | InterruptedException | RuntimeException e) {
             System.err.println(DurableFiles.explain(e));
-            return e instanceof InvalidConfigException ? EXIT_USAGE : EXIT_FAILURE;
+            return e instanceof InvalidConfigException ? ExitCode.USAGE : ExitCode.FAILURE;
         }
-    }
-
-    static Path configFile(Flags flags) {
-        return Path.of(flags.get("config", "/etc/registry-haproxy.yaml"));
-    }
-
-    /** Sets the log level and reads the configuration file. */
-    static ControllerConfig readConfig(Flags flags) {
-        Level level = Level.toLevel(flags.nonEmpty("log-level", "info"), null);
-        if (level == null) {
-            throw new InvalidConfigException("-log-level: \"%s\" is not one of trace, debug, info, warn, error"
-                    .formatted(flags.get("log-level")));
-        }
-        ((ch.qos.logback.classic.Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME)).setLevel(level);
-        return ConfigReader.read(
-                configFile(flags),
-                Path.of(flags.nonEmpty("as", configFile(flags).toString())));
     }
 }

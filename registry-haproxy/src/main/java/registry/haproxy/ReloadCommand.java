@@ -28,15 +28,15 @@ final class ReloadCommand {
     }
 
     static int run(Flags flags) throws IOException, InterruptedException {
-        ControllerConfig config = HaproxyMain.readConfig(flags);
+        ControllerConfig config = CommonFlags.readConfig(flags);
         SocketPaths.validateGenerated(config);
         EditVerdict verdict = new ReloadCommand(config.dataDir(), Clock.SYSTEM)
                 .reload(ConfigSource.of(config).fingerprint());
         if (!verdict.live()) {
-            System.err.println(HaproxyMain.configFile(flags) + ": " + verdict.reason());
-            return HaproxyMain.EXIT_FAILURE;
+            System.err.println(CommonFlags.configFile(flags) + ": " + verdict.reason());
+            return ExitCode.FAILURE;
         }
-        System.out.println(HaproxyMain.configFile(flags) + " is in effect");
+        System.out.println(CommonFlags.configFile(flags) + " is in effect");
         return 0;
     }
 

@@ -20,7 +20,7 @@ final class RunCommand {
         var started = new CompletableFuture<HaproxyController>();
         onSignal("HUP", () -> reloadConfig(flags, started.join()));
         onSignal("USR1", () -> log.info("status report: {}", started.join().report()));
-        ControllerConfig config = HaproxyMain.readConfig(flags);
+        ControllerConfig config = CommonFlags.readConfig(flags);
         var controller = new HaproxyController(config, flags.isOn("exec"), ProcessBuilder.Redirect.INHERIT);
         Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().unstarted(() -> stop(controller)));
         controller.start();
@@ -32,7 +32,7 @@ final class RunCommand {
         controller.join();
         // This exit code applies when the reconciler has failed. When a signal stops the process,
         // the shutdown hook sets the exit code.
-        return HaproxyMain.EXIT_FAILURE;
+        return ExitCode.FAILURE;
     }
 
     private static void onSignal(String signal, Runnable action) {
@@ -45,12 +45,12 @@ final class RunCommand {
 
     private static synchronized void reloadConfig(Flags flags, HaproxyController controller) {
         try {
-            controller.updateConfig(HaproxyMain.readConfig(flags));
-            log.info("reloaded configuration: path={}", HaproxyMain.configFile(flags));
+            controller.updateConfig(CommonFlags.readConfig(flags));
+            log.info("reloaded configuration: path={}", CommonFlags.configFile(flags));
         } catch (InvalidConfigException e) {
             log.error(
                     "failed to reload configuration, keeping the previous one: path={} errors:\n{}",
-                    HaproxyMain.configFile(flags),
+                    CommonFlags.configFile(flags),
                     e.getMessage());
             controller.recordInvalidConfig(String.valueOf(e.getMessage()));
         }
@@ -65,6 +65,6 @@ final class RunCommand {
         // Halt explicitly so that a requested stop exits with 0. Otherwise, the JVM would exit with
         // 128 plus the signal number.
         AsyncLogStream.awaitWritten();
-        Runtime.getRuntime().halt(controller.hasFailed() ? HaproxyMain.EXIT_FAILURE : 0);
+        Runtime.getRuntime().halt(controller.hasFailed() ? ExitCode.FAILURE : 0);
     }
 }

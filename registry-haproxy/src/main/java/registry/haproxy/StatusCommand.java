@@ -30,7 +30,7 @@ final class StatusCommand {
     private StatusCommand() {}
 
     static int run(Flags flags) throws IOException {
-        ControllerConfig config = HaproxyMain.readConfig(flags);
+        ControllerConfig config = CommonFlags.readConfig(flags);
         HaproxyReport report = StatusBoard.read(config.dataDir()).orElse(null);
         boolean ok = HaproxyController.isRunning(config.dataDir());
         String running = report == null ? "starting" : "pid=" + report.pid();
@@ -46,7 +46,7 @@ final class StatusCommand {
             ok = false;
         }
         ok &= report != null && printReport(report);
-        return ok ? 0 : HaproxyMain.EXIT_FAILURE;
+        return ok ? 0 : ExitCode.FAILURE;
     }
 
     /** Prints the report and returns whether it is acceptable. */
