@@ -55,10 +55,9 @@ final class HaproxyController implements AutoCloseable {
     private final SystemdNotifier notifier = SystemdNotifier.ofThisProcess(warning -> log.warn("{}", warning));
     private final StatusBoard board;
     private final ReportPublisher publisher;
-    private volatile boolean failed;
-
-    private final CountDownLatch crashed = new CountDownLatch(1);
     private final Thread publishWatch;
+    private final CountDownLatch fatalCrash = new CountDownLatch(1);
+    private volatile boolean hasLastPassCrashed;
 
     /**
      * Creates the components. Call {@link #start} to start them.
@@ -163,7 +162,7 @@ final class HaproxyController implements AutoCloseable {
     }
 
     private void onPass() {
-        failed = crashed.getCount() == 0;
+        hasLastPassCrashed = false;
         notifier.alive();
     }
 
@@ -172,15 +171,16 @@ final class HaproxyController implements AutoCloseable {
      * If it supervises HAProxy, it keeps trying instead, because stopping would also stop HAProxy.
      */
     private void onCrash(Throwable error) {
-        failed = true;
+        hasLastPassCrashed = true;
         log.error("reconciler failed", error);
         if (process == null) {
-            crashed.countDown();
+            fatalCrash.countDown();
         }
     }
 
+    /** Returns whether the controller must exit, or has not recovered from a crash yet. */
     boolean hasFailed() {
-        return failed;
+        return fatalCrash.getCount() == 0 || hasLastPassCrashed;
     }
 
     /**
@@ -210,13 +210,13 @@ final class HaproxyController implements AutoCloseable {
 
     /** Blocks until the controller has failed and must exit. */
     void join() throws InterruptedException {
-        crashed.await();
+        fatalCrash.await();
     }
 
     @Override
     public void close() throws IOException {
         stop(process == null ? Ending.STOPPED : Ending.STOPPED_WITH_HAPROXY);
-        if (process != null && !failed) {
+        if (process != null && !hasFailed()) {
             process.stop(reconciler.services());
         }
     }
@@ -231,7 +231,7 @@ final class HaproxyController implements AutoCloseable {
         publishWatch.interrupt();
         publisher.close();
         reconciler.close();
-        publisher.withdraw(failed ? Ending.FAILED : ending);
+        publisher.withdraw(hasFailed() ? Ending.FAILED : ending);
         if (statusServer != null) {
             statusServer.close();
         }
