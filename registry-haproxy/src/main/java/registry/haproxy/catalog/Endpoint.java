@@ -3,6 +3,7 @@ package registry.haproxy.catalog;
 import java.net.InetAddress;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import registry.common.net.IpAddresses;
 
 /**
@@ -29,6 +30,18 @@ public record Endpoint(InetAddress address, int port) {
     /** Returns the address without brackets, as the runtime API expects it. */
     public String addressText() {
         return address.getHostAddress();
+    }
+
+    // Each pass compares thousands of endpoints, and a record's generated methods are slow without the JVM's
+    // optimizing compiler, which the launcher disables.
+    @Override
+    public boolean equals(@Nullable Object other) {
+        return other instanceof Endpoint that && port == that.port && address.equals(that.address);
+    }
+
+    @Override
+    public int hashCode() {
+        return 31 * address.hashCode() + port;
     }
 
     /** Returns {@code address:port} as used in a {@code server} line, with an IPv6 address in brackets. */

@@ -31,6 +31,6 @@ public record Selection(
     }
 
     public static boolean isSame(ServiceConfig one, ServiceConfig other) {
-        return of(one).equals(of(other));
+        return one.equals(other) || of(one).equals(of(other));
     }
 }

@@ -19,6 +19,7 @@ import registry.haproxy.catalog.Selection;
 import registry.haproxy.catalog.ServerWeights;
 import registry.haproxy.config.ConfigSource;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.ControllerConfig.Subset;
 import registry.haproxy.reload.Observation;
 import registry.haproxy.reload.ReloadState;
 import registry.haproxy.render.CheckPolicy.Admission;
@@ -186,7 +187,7 @@ final class Planner {
         ServiceConfig service = view.service();
         String key = service.key();
         List<Slot> slots = slots(key);
-        var weights = ServerWeights.assign(view.instances(), service.balancing().split(), Plan.health(slots));
+        var weights = weigh(service, view.instances(), slots);
         Worker worker = seen.lastKnown();
         if (!view.isKnown()) {
             list(key, inService(slots), List.of());
@@ -197,7 +198,7 @@ final class Planner {
             SlotPlan plan = planSlots(view, backend, worker, weights.served());
             slotPlans.add(plan);
             listServers(plan);
-            reservePlans.add(planReserve(service, backend, worker, weights.withheld()));
+            planReserve(service, backend, worker, weights.withheld());
             makeRoomForUnplaced(plan, backend, slots);
         }
         return weights.served();
@@ -221,15 +222,16 @@ final class Planner {
         return backend.reusesSlots() ? Math.max(canReload ? 1 : 0, slots / 2) : slots;
     }
 
-    private SlotPlan planReserve(ServiceConfig service, Backend backend, Worker worker, List<DesiredServer> withheld) {
-        List<Slot> reserve = worker.allServers().getOrDefault(service.key(), List.of()).stream()
-                .filter(Slot::isReserve)
-                .toList();
+    private void planReserve(ServiceConfig service, Backend backend, Worker worker, List<DesiredServer> withheld) {
+        List<Slot> reserve = Slot.filter(worker.allServers().getOrDefault(service.key(), List.of()), Slot::isReserve);
+        if (reserve.isEmpty()) {
+            return;
+        }
         List<DesiredServer> standIn = withheld.stream().limit(1).toList();
         Admission admission = backend.check().admission();
         Admission checked = admission == Admission.IMMEDIATE ? admission : Admission.AFTER_CHECK;
         var pool = new SlotPlan.Pool(reserve, worker.connected()::contains, history, 0, Set.of());
-        return SlotPlan.of(service, checked, standIn, Set.of(), pool);
+        reservePlans.add(SlotPlan.of(service, checked, standIn, Set.of(), pool));
     }
 
     /**
@@ -258,6 +260,10 @@ final class Planner {
             String key = view.service().key();
             Listing listing = listing(view);
             Map<Integer, DesiredServer> servers = new TreeMap<>(listing.placed());
+            backends.put(key, servers);
+            if (listing.unplaced().isEmpty()) {
+                continue;
+            }
             Backend backend = onDisk == null ? null : onDisk.backends().get(key);
             int slots = Math.max(
                     backend == null ? 0 : backend.slots(),
@@ -267,7 +273,6 @@ final class Planner {
                     .filter(number -> !servers.containsKey(number))
                     .toList();
             servers.putAll(history.assign(key, listing.unplaced(), vacant));
-            backends.put(key, servers);
         }
         return new SlotLayout(backends);
     }
@@ -295,8 +300,13 @@ final class Planner {
                     .filter(instance -> serving.equals(List.of(instance.endpoint())))
                     .toList();
         }
-        var weights = ServerWeights.assign(instances, service.balancing().split(), Plan.health(slots));
-        return new Listing(Map.of(), weights.served());
+        return new Listing(Map.of(), weigh(service, instances, slots).served());
+    }
+
+    private static ServerWeights.Result weigh(ServiceConfig service, List<DesiredServer> instances, List<Slot> slots) {
+        // Only a split depends on the check results.
+        List<Subset> split = service.balancing().split();
+        return ServerWeights.assign(instances, split, Plan.health(split.isEmpty() ? List.of() : slots));
     }
 
     /** Requests a reload or more slots if that is the only way to place all instances. */

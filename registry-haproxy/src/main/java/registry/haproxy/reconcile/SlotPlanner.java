@@ -70,8 +70,10 @@ final class SlotPlanner {
     SlotPlan plan(List<DesiredServer> instances) {
         instances.forEach(instance -> desired.put(instance.endpoint(), instance));
         findExistingSlots();
-        assignIdleSlots();
-        List<Slot> usable = pool.slots().stream().filter(Slot::isUsable).toList();
+        if (!unplaced.isEmpty()) {
+            assignIdleSlots();
+        }
+        List<Slot> usable = Slot.filter(pool.slots(), Slot::isUsable);
         boolean hasOverlap = usable.stream().anyMatch(this::remainsUsable);
         boolean losesLastServer = !hasOverlap && !usable.isEmpty();
         Set<Slot> kept = losesLastServer ? Set.copyOf(serversToKeep(usable)) : Set.of();

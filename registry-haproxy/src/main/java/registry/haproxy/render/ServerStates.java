@@ -40,8 +40,7 @@ public final class ServerStates {
         var out = new StringBuilder(HEADER);
         structure.backends().forEach((key, backend) -> {
             Map<Endpoint, Slot> slots = new HashMap<>();
-            known.getOrDefault(key, List.of()).stream()
-                    .filter(slot -> slot.isInService() && !slot.isReserve())
+            Slot.filter(known.getOrDefault(key, List.of()), slot -> slot.isInService() && !slot.isReserve())
                     .forEach(slot -> slots.put(slot.endpoint(), slot));
             boolean hasUsableServer = layout.of(key).values().stream()
                     .filter(instance -> !instance.draining())

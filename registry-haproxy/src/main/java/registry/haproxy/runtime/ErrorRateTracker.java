@@ -2,8 +2,9 @@ package registry.haproxy.runtime;
 
 import static registry.haproxy.runtime.Statistics.BACKENDS;
 import static registry.haproxy.runtime.Statistics.SERVERS;
-import static registry.haproxy.runtime.Statistics.count;
 
+import org.jspecify.annotations.Nullable;
+import java.util.Objects;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.HashMap;
@@ -11,6 +12,8 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import registry.haproxy.runtime.FailureWindow.Cause;
+import registry.haproxy.runtime.Statistics.Column;
+import registry.haproxy.runtime.Statistics.Row;
 
 /**
  * Feeds HAProxy's traffic counters into a {@link FailureWindow} for each backend and server. The counters are described
@@ -25,18 +28,25 @@ public final class ErrorRateTracker {
             long sessions, long successes, long failures, long connectErrors, long responseErrors, boolean hasQueue) {
         static final Counters ZERO = new Counters(0, 0, 0, 0, 0, false);
 
-        static Counters of(Map<String, String> row) {
-            boolean isHttp = !row.getOrDefault("req_tot", "").isEmpty();
-            long sessions = count(row, "stot");
+        static Counters of(Row row) {
+            boolean isHttp = row.has(Column.REQ_TOT);
+            long sessions = row.count(Column.STOT);
+            long connectErrors = row.count(Column.ECON);
+            long responseErrors = row.count(Column.ERESP);
+            long serverErrors = row.count(Column.HRSP_5XX);
             // For an HTTP backend, count only the 5xx responses that clients received. A failed
             // attempt on a server may have been retried successfully.
-            long failures =
-                    isHttp && BACKEND.equals(row.get("svname")) ? count(row, "hrsp_5xx") : Statistics.errors(row);
+            long failures = isHttp && BACKEND.equals(row.text(Column.SVNAME))
+                    ? serverErrors
+                    : connectErrors + responseErrors + serverErrors;
             long successes = isHttp
-                    ? count(row, "hrsp_1xx") + count(row, "hrsp_2xx") + count(row, "hrsp_3xx") + count(row, "hrsp_4xx")
+                    ? row.count(Column.HRSP_1XX)
+                            + row.count(Column.HRSP_2XX)
+                            + row.count(Column.HRSP_3XX)
+                            + row.count(Column.HRSP_4XX)
                     : sessions - failures;
             return new Counters(
-                    sessions, successes, failures, count(row, "econ"), count(row, "eresp"), count(row, "qcur") > 0);
+                    sessions, successes, failures, connectErrors, responseErrors, row.count(Column.QCUR) > 0);
         }
 
         Cause causeSince(Counters previous, Cause connectCause) {
@@ -72,8 +82,10 @@ public final class ErrorRateTracker {
         }
     }
 
-    private final Map<Key, FailureWindow> windows = new HashMap<>();
-    private Map<Key, Counters> counters = Map.of();
+    /** The window of a backend or server, with its counters at the last sample, if there was one. */
+    private record Series(FailureWindow window, @Nullable Counters counters) {}
+
+    private Map<Key, Series> series = new HashMap<>();
 
     /**
      * Samples HAProxy's counters. Call this about once a second.
@@ -82,20 +94,21 @@ public final class ErrorRateTracker {
      * @param wallTime the wall-clock time that corresponds to {@code now}
      */
     public void sample(RuntimeApi.Session session, long now, Instant wallTime) throws IOException {
-        Map<Key, Counters> sampled = new HashMap<>();
+        Map<Key, Series> sampled = HashMap.newHashMap(series.size());
         var causes = new ConnectCauses();
         // Skip servers in maintenance, which include the many unused slots.
-        for (Map<String, String> row : Statistics.rows(session, Statistics.ALL_IDS, BACKENDS | SERVERS, " no-maint")) {
-            var key = new Key(row.getOrDefault("pxname", ""), row.getOrDefault("svname", ""));
+        for (Row row : Statistics.rows(session, Statistics.ALL_IDS, BACKENDS | SERVERS, " no-maint")) {
+            var key = new Key(row.text(Column.PXNAME), row.text(Column.SVNAME));
             Counters current = Counters.of(row);
-            sampled.put(key, current);
-            Counters previous = counters.getOrDefault(key, current);
+            Series last = seriesOf(key);
+            sampled.put(key, new Series(last.window(), current));
+            Counters previous = Objects.requireNonNullElse(last.counters(), current);
             if (current.sessions() < previous.sessions() || current.failures() < previous.failures()) {
                 // A reload has reset the counters.
                 previous = Counters.ZERO;
             }
             causes.add(key, previous, current);
-            windows.computeIfAbsent(key, _ -> new FailureWindow())
+            last.window()
                     .add(
                             current.successes() - previous.successes(),
                             current.failures() - previous.failures(),
@@ -105,19 +118,21 @@ public final class ErrorRateTracker {
         }
         // The reply can be empty while HAProxy reloads.
         if (!sampled.isEmpty()) {
-            counters = sampled;
-            windows.keySet().retainAll(sampled.keySet());
+            series = sampled;
         }
+    }
+
+    private Series seriesOf(Key key) {
+        return series.computeIfAbsent(key, _ -> new Series(new FailureWindow(), null));
     }
 
     /** Returns the window of a backend, which is empty if the backend has not been sampled. */
     public FailureWindow of(String backend) {
-        return windows.computeIfAbsent(new Key(backend, BACKEND), _ -> new FailureWindow());
+        return seriesOf(new Key(backend, BACKEND)).window();
     }
 
     /** Returns whether a server contributes to the failure rate of its backend. */
     public boolean isFailing(String backend, String server) {
-        FailureWindow window = windows.get(new Key(backend, server));
-        return window != null && window.isFailing() && of(backend).isFailing();
+        return of(backend).isFailing() && seriesOf(new Key(backend, server)).window().isFailing();
     }
 }

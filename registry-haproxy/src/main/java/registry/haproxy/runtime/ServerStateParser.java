@@ -3,9 +3,11 @@ package registry.haproxy.runtime;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.function.Predicate;
 import registry.haproxy.catalog.Endpoint;
@@ -16,9 +18,27 @@ import registry.haproxy.config.LogSanitizer;
  * it reads fields in place instead of splitting the rows into strings.
  */
 final class ServerStateParser {
+    private enum Column {
+        BE_ID,
+        BE_NAME,
+        SRV_ID,
+        SRV_NAME,
+        SRV_ADDR,
+        SRV_PORT,
+        SRV_OP_STATE,
+        SRV_ADMIN_STATE,
+        SRV_UWEIGHT,
+        SRV_TIME_SINCE_LAST_CHANGE,
+        SRV_CHECK_STATUS,
+        SRV_CHECK_STATE,
+        SRV_AGENT_STATE
+    }
+
     private final String reply;
-    private final Map<String, Integer> columns = new HashMap<>();
     private final Map<String, InetAddress> addresses = new HashMap<>();
+
+    /** The position of each {@link Column} in a row, or -1 if the header lacks it. Empty before the header. */
+    private int[] positions = {};
 
     /**
      * The offset in {@code reply} at which each field of the current row starts. A field ends one character before the
@@ -41,11 +61,11 @@ final class ServerStateParser {
             end = end < 0 ? reply.length() : end;
             if (reply.startsWith("# ", start)) {
                 readHeader(reply.substring(start + 2, end));
-            } else if (!columns.isEmpty() && end > start) {
+            } else if (positions.length > 0 && end > start) {
                 try {
                     Slot slot = readRow(start, end);
                     if (filter.test(slot)) {
-                        backends.computeIfAbsent(text("be_name"), _ -> new ArrayList<>())
+                        backends.computeIfAbsent(text(Column.BE_NAME), _ -> new ArrayList<>())
                                 .add(slot);
                     }
                 } catch (IndexOutOfBoundsException | NumberFormatException e) {
@@ -54,7 +74,7 @@ final class ServerStateParser {
                 }
             }
         }
-        if (columns.isEmpty()) {
+        if (positions.length == 0) {
             throw new IOException("unexpected response to \"show servers state\": " + LogSanitizer.quoted(reply));
         }
         return backends;
@@ -62,40 +82,46 @@ final class ServerStateParser {
 
     private void readHeader(String header) {
         List<String> names = List.of(header.split(" "));
-        names.forEach(name -> columns.put(name, names.indexOf(name)));
-        offsets = new int[names.size() + 1];
+        positions = Arrays.stream(Column.values())
+                .mapToInt(column -> names.indexOf(column.name().toLowerCase(Locale.ROOT)))
+                .toArray();
+        // The fields after the last needed one are not read.
+        offsets = new int[Arrays.stream(positions).max().orElseThrow() + 2];
     }
 
     private Slot readRow(int start, int end) {
         offsets[0] = start;
-        for (int field = 1; field < offsets.length; field++) {
-            int space = reply.indexOf(' ', Math.min(offsets[field - 1], end), end);
-            offsets[field] = (space < 0 ? end : space) + 1;
+        int field = 1;
+        for (int i = start; i < end && field < offsets.length; i++) {
+            if (reply.charAt(i) == ' ') {
+                offsets[field++] = i + 1;
+            }
         }
+        Arrays.fill(offsets, field, offsets.length, end + 1);
         // A server without an address ("-") counts as unused.
         InetAddress address = addresses.computeIfAbsent(
-                text("srv_addr"), text -> Endpoint.parseAddress(text).orElse(Endpoint.UNUSED.address()));
+                text(Column.SRV_ADDR), text -> Endpoint.parseAddress(text).orElse(Endpoint.UNUSED.address()));
         return new Slot(
-                /* backendId= */ number("be_id"),
-                number("srv_id"),
-                text("srv_name"),
-                new Endpoint(address, number("srv_port")),
-                number("srv_admin_state"),
-                /* operational= */ number("srv_op_state"),
-                number("srv_uweight"),
-                /* sinceChange= */ number("srv_time_since_last_change"),
-                number("srv_check_status"),
-                /* isBeingChecked= */ (number("srv_check_state") & Slot.IN_PROGRESS) != 0,
-                number("srv_agent_state"));
+                /* backendId= */ number(Column.BE_ID),
+                number(Column.SRV_ID),
+                text(Column.SRV_NAME),
+                new Endpoint(address, number(Column.SRV_PORT)),
+                number(Column.SRV_ADMIN_STATE),
+                /* operational= */ number(Column.SRV_OP_STATE),
+                number(Column.SRV_UWEIGHT),
+                /* sinceChange= */ number(Column.SRV_TIME_SINCE_LAST_CHANGE),
+                number(Column.SRV_CHECK_STATUS),
+                /* isBeingChecked= */ (number(Column.SRV_CHECK_STATE) & Slot.IN_PROGRESS) != 0,
+                number(Column.SRV_AGENT_STATE));
     }
 
-    private String text(String column) {
-        int field = columns.getOrDefault(column, -1);
+    private String text(Column column) {
+        int field = positions[column.ordinal()];
         return reply.substring(offsets[field], offsets[field + 1] - 1);
     }
 
-    private int number(String column) {
-        int field = columns.getOrDefault(column, -1);
+    private int number(Column column) {
+        int field = positions[column.ordinal()];
         // HAProxy prints a negative port offset as an unsigned number.
         return (int) Long.parseLong(reply, offsets[field], offsets[field + 1] - 1, 10);
     }

@@ -1,11 +1,12 @@
 package registry.haproxy.runtime;
 
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.regex.Pattern;
+import java.util.function.Predicate;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.catalog.ServerWeights.Health;
@@ -77,11 +78,23 @@ public record Slot(
     private static final int STARTING = 1;
     public static final int RUNNING = 2;
 
-    private static final Pattern SLOT_NAME = Pattern.compile("srv[0-9]{1,5}");
+    private static final String NAME_PREFIX = "srv";
+    private static final int MAX_NAME_DIGITS = 5;
+
+    /** Returns the servers that meet a condition. A stream would cost more than the test of these short lists. */
+    public static List<Slot> filter(List<Slot> slots, Predicate<Slot> condition) {
+        List<Slot> matching = new ArrayList<>();
+        for (Slot slot : slots) {
+            if (condition.test(slot)) {
+                matching.add(slot);
+            }
+        }
+        return matching;
+    }
 
     /** Returns the server name of the regular slot with the given number. */
     public static String nameOf(int number) {
-        return "srv" + number;
+        return NAME_PREFIX + number;
     }
 
     /**
@@ -223,6 +236,11 @@ public record Slot(
 
     /** Returns whether this is a regular or reserve slot, as opposed to a user-defined server. */
     public boolean isManaged() {
-        return SLOT_NAME.matcher(name).matches();
+        int digits = name.length() - NAME_PREFIX.length();
+        boolean matches = digits >= 1 && digits <= MAX_NAME_DIGITS && name.startsWith(NAME_PREFIX);
+        for (int i = NAME_PREFIX.length(); matches && i < name.length(); i++) {
+            matches = name.charAt(i) >= '0' && name.charAt(i) <= '9';
+        }
+        return matches;
     }
 }

@@ -2,12 +2,11 @@ package registry.haproxy.runtime;
 
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
+import java.util.Locale;
 import java.util.Set;
-import java.util.stream.IntStream;
 import registry.haproxy.runtime.RuntimeApi.Session;
 
 /**
@@ -20,9 +19,67 @@ public final class Statistics {
     private static final int FRONTENDS = 1;
     static final int BACKENDS = 2;
     static final int SERVERS = 4;
-    private static final Set<String> COLUMNS = Set.of(
-            "pxname svname qcur status scur slim stot req_tot econ eresp hrsp_1xx hrsp_2xx hrsp_3xx hrsp_4xx hrsp_5xx"
-                    .split(" "));
+
+    /** The columns that a {@link Row} can return. */
+    enum Column {
+        PXNAME,
+        SVNAME,
+        QCUR,
+        SCUR,
+        SLIM,
+        STOT,
+        ECON,
+        ERESP,
+        STATUS,
+        HRSP_1XX,
+        HRSP_2XX,
+        HRSP_3XX,
+        HRSP_4XX,
+        HRSP_5XX,
+        REQ_TOT
+    }
+
+    /** A row whose fields are read in place, because there can be thousands of rows with a hundred columns each. */
+    static final class Row {
+        private final String line;
+
+        /** The position of each {@link Column}, or -1 if the header lacks it. */
+        private final int[] positions;
+
+        /** The offset at which each field starts. A field ends one character before the next offset. */
+        private final int[] offsets;
+
+        // Splitting at commas is safe, because the free-text columns come after the selected ones.
+        private Row(String line, int[] positions, int fields) {
+            this.line = line;
+            this.positions = positions;
+            this.offsets = new int[fields + 1];
+            int field = 1;
+            for (int i = 0; i < line.length() && field <= fields; i++) {
+                if (line.charAt(i) == ',') {
+                    offsets[field++] = i + 1;
+                }
+            }
+            Arrays.fill(offsets, field, offsets.length, line.length() + 1);
+        }
+
+        boolean has(Column column) {
+            int field = positions[column.ordinal()];
+            return field >= 0 && offsets[field] < offsets[field + 1] - 1;
+        }
+
+        /** Returns a field, or an empty string if it is missing. */
+        String text(Column column) {
+            int field = positions[column.ordinal()];
+            return has(column) ? line.substring(offsets[field], offsets[field + 1] - 1) : "";
+        }
+
+        /** Returns a counter, or 0 if it is empty or missing. */
+        long count(Column column) {
+            int field = positions[column.ordinal()];
+            return has(column) ? Long.parseLong(line, offsets[field], offsets[field + 1] - 1, 10) : 0;
+        }
+    }
 
     private Statistics() {}
 
@@ -32,13 +89,13 @@ public final class Statistics {
      */
     public static List<String> closedFrontends(Session session) throws IOException {
         List<String> closed = new ArrayList<>();
-        for (Map<String, String> row : rows(session, ALL_IDS, FRONTENDS, "")) {
-            String name = row.getOrDefault("pxname", "");
-            String status = row.getOrDefault("status", "");
-            long limit = count(row, "slim");
+        for (Row row : rows(session, ALL_IDS, FRONTENDS, "")) {
+            String name = row.text(Column.PXNAME);
+            String status = row.text(Column.STATUS);
+            long limit = row.count(Column.SLIM);
             if (!status.equals("OPEN")) {
                 closed.add("frontend %s is not accepting connections: status %s".formatted(name, status));
-            } else if (limit > 0 && count(row, "scur") >= limit) {
+            } else if (limit > 0 && row.count(Column.SCUR) >= limit) {
                 closed.add("all %d connections of frontend %s are in use; increase its maxconn or max_connections"
                         .formatted(limit, name));
             }
@@ -49,57 +106,32 @@ public final class Statistics {
     /** Returns the names of a backend's servers that have connections. */
     static Set<String> connected(Session session, int backendId) throws IOException {
         Set<String> servers = new HashSet<>();
-        for (Map<String, String> row : rows(session, backendId, SERVERS, "")) {
-            if (count(row, "scur") > 0) {
-                servers.add(row.getOrDefault("svname", ""));
+        for (Row row : rows(session, backendId, SERVERS, "")) {
+            if (row.count(Column.SCUR) > 0) {
+                servers.add(row.text(Column.SVNAME));
             }
         }
         return servers;
     }
 
     /**
-     * Returns the rows of {@code show stat} as maps from column name to value. There can be thousands of rows with
-     * about a hundred columns each, so rows are parsed lazily and contain only {@link #COLUMNS}.
+     * Returns the rows of {@code show stat}, which are parsed lazily.
      *
      * @param proxyId the ID of a frontend or backend, or {@link #ALL_IDS}
      * @param types a bit mask of {@link #FRONTENDS}, {@link #BACKENDS} and {@link #SERVERS}
      * @param options further arguments, each preceded by a space
      */
-    static Iterable<Map<String, String>> rows(Session session, int proxyId, int types, String options)
-            throws IOException {
+    static Iterable<Row> rows(Session session, int proxyId, int types, String options) throws IOException {
         String reply = session.send("show stat " + proxyId + " " + types + " " + ALL_IDS + options);
-        String[] columns =
-                reply.lines().findFirst().orElse("").replaceFirst("^# ", "").split(",");
-        int[] selected = IntStream.range(0, columns.length)
-                .filter(i -> COLUMNS.contains(columns[i]))
+        List<String> names = List.of(
+                reply.lines().findFirst().orElse("").replaceFirst("^# ", "").split(","));
+        int[] positions = Arrays.stream(Column.values())
+                .mapToInt(column -> names.indexOf(column.name().toLowerCase(Locale.ROOT)))
                 .toArray();
-        return () ->
-                reply.lines().skip(1).map(line -> row(columns, selected, line)).iterator();
-    }
-
-    /** Parses one row. Splitting at commas is safe, because the free-text columns come after the selected ones. */
-    private static Map<String, String> row(String[] columns, int[] selected, String line) {
-        Map<String, String> row = new HashMap<>();
-        int column = 0;
-        int start = 0;
-        for (int i = 0; i <= line.length() && row.size() < selected.length; i++) {
-            if (i == line.length() || line.charAt(i) == ',') {
-                if (column == selected[row.size()]) {
-                    row.put(columns[column], line.substring(start, i));
-                }
-                column++;
-                start = i + 1;
-            }
-        }
-        return row;
-    }
-
-    static long errors(Map<String, String> row) {
-        return count(row, "econ") + count(row, "eresp") + count(row, "hrsp_5xx");
-    }
-
-    static long count(Map<String, String> row, String column) {
-        String text = row.getOrDefault(column, "");
-        return text.isEmpty() ? 0 : Long.parseLong(text);
+        int fields = Arrays.stream(positions).max().orElseThrow() + 1;
+        return () -> reply.lines()
+                .skip(1)
+                .map(line -> new Row(line, positions, fields))
+                .iterator();
     }
 }

@@ -2,6 +2,7 @@ package registry.haproxy.runtime;
 
 import java.io.IOException;
 import java.lang.module.ModuleDescriptor.Version;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -60,10 +61,8 @@ public record Worker(
         Map<String, List<Slot>> all = Slot.parseAll(session.send("show servers state"));
         Set<Slot> connected = new HashSet<>();
         for (List<Slot> slots : all.values()) {
-            List<Slot> leaving = slots.stream()
-                    .filter(slot -> !slot.isInService() && !slot.isUnused())
-                    .filter(Slot::isManaged)
-                    .toList();
+            List<Slot> leaving =
+                    Slot.filter(slots, slot -> !slot.isInService() && !slot.isUnused() && slot.isManaged());
             if (!leaving.isEmpty()) {
                 Set<String> names =
                         Statistics.connected(session, leaving.getFirst().backendId());
@@ -93,9 +92,7 @@ public record Worker(
     private static Map<String, List<Slot>> regularSlots(Map<String, List<Slot>> all) {
         Map<String, List<Slot>> regular = new HashMap<>();
         all.forEach((backend, servers) -> {
-            List<Slot> slots = servers.stream()
-                    .filter(slot -> slot.isManaged() && !slot.isReserve())
-                    .toList();
+            List<Slot> slots = Slot.filter(servers, slot -> slot.isManaged() && !slot.isReserve());
             if (!slots.isEmpty()) {
                 regular.put(backend, slots);
             }
@@ -111,9 +108,11 @@ public record Worker(
      */
     public Worker withSlots(BiFunction<String, Slot, Slot> replacement) {
         Map<String, List<Slot>> all = new LinkedHashMap<>(allServers);
-        all.replaceAll((backend, slots) -> slots.stream()
-                .map(slot -> slot.isManaged() ? replacement.apply(backend, slot) : slot)
-                .toList());
+        all.replaceAll((backend, slots) -> {
+            List<Slot> replaced = new ArrayList<>(slots);
+            replaced.replaceAll(slot -> slot.isManaged() ? replacement.apply(backend, slot) : slot);
+            return replaced;
+        });
         return new Worker(pid, version, haproxyVersion, all, regularSlots(all), connected, routes, isSyncingTables);
     }
 

@@ -1,9 +1,12 @@
 package registry.haproxy.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.haproxy.RecordingRuntimeApi;
 
 class ServerStateParserTest {
@@ -33,6 +36,21 @@ class ServerStateParserTest {
                 .returns(22, Slot::agent);
         assertThat(slot.endpoint().addressText()).isEqualTo("10.0.0.1");
         assertThat(slot.endpoint().port()).isEqualTo(8080);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"srv0, true", "srv99999, true", "srv, false", "srv100000, false", "srv1a, false", "web1, false"})
+    void recognizesSlotsByName(String name, boolean isSlot) throws IOException {
+        String reply = RecordingRuntimeApi.HEADER + "3 web 1 " + name + " 10.0.0.1 2 0 1 9 80 6 0 6\n";
+
+        assertThat(Slot.parse(reply).containsKey("web")).isEqualTo(isSlot);
+    }
+
+    @Test
+    void rejectsTruncatedRow() {
+        assertThatIOException()
+                .isThrownBy(() -> Slot.parse(RecordingRuntimeApi.HEADER + "3 web 1 srv1 10.0.0.1 2 0 1 9 80 6 0\n"))
+                .withMessageStartingWith("malformed row");
     }
 
     /** HAProxy prints the port of {@code server files 10.0.0.9:-1000} as an unsigned number. */
