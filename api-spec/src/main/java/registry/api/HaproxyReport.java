@@ -257,6 +257,36 @@ public record HaproxyReport(
             return service + (isLocal() ? "" : " in " + datacenter);
         }
 
+        public Backend withoutLastResponse() {
+            return new Backend(
+                    key,
+                    service,
+                    datacenter,
+                    instances,
+                    up,
+                    down,
+                    drained,
+                    skipped,
+                    stale,
+                    /* lastResponseAt= */ null,
+                    error,
+                    queryFailingSince,
+                    unresolvedHosts,
+                    published,
+                    routed,
+                    awaitsReload,
+                    backup,
+                    failedPercent,
+                    failureImpact,
+                    failureCause,
+                    failingSince,
+                    succeeding,
+                    failingServers,
+                    differences,
+                    servers,
+                    routes);
+        }
+
         /** Creates a backend by applying {@code initializer} to a builder with default values. */
         public static Backend of(Consumer<Builder> initializer) {
             var builder = new Builder();

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.HaproxyReport;
+import registry.api.HaproxyReport.Backend;
 import registry.api.KvPair;
 import registry.api.Session;
 import registry.api.json.Json;
@@ -87,7 +88,7 @@ public final class ReportPublisher implements AutoCloseable {
     private long renewedAt;
 
     /** The report that was last written, or null if the next one must be written even if it is unchanged. */
-    private @Nullable JsonNode published;
+    private @Nullable HaproxyReport published;
 
     private byte[] written = {};
     private long publishedAt;
@@ -167,12 +168,11 @@ public final class ReportPublisher implements AutoCloseable {
                 published = null;
             }
         }
-        HaproxyReport latest = report.get();
-        ObjectNode current = bounded(latest);
+        HaproxyReport current = withoutTransientFields(report.get());
         if (current.equals(published) && now - publishedAt < REFRESH_INTERVAL_NANOS) {
             return;
         }
-        written = Json.write(bounded(latest.publishedBy(node, clock.now())));
+        written = Json.write(bounded(current.publishedBy(node, clock.now())));
         String acquire = key() + "?acquire=" + session;
         String acquired = new String(put(agent, acquire, written), StandardCharsets.UTF_8);
         if (!acquired.strip().equals("true")) {
@@ -189,9 +189,17 @@ public final class ReportPublisher implements AutoCloseable {
         publishedAt = now;
     }
 
+    /** Clears {@code errors} and {@code lastResponseAt}, which change constantly and would cause needless writes. */
+    private static HaproxyReport withoutTransientFields(HaproxyReport report) {
+        return report.with(r -> {
+            r.errors = 0;
+            r.services = r.services.stream().map(Backend::withoutLastResponse).toList();
+        });
+    }
+
     /**
-     * Returns a copy of the report that is small enough for a key/value entry. The copy omits {@code errors} and
-     * {@code lastResponseAt}, which change constantly and would cause needless writes.
+     * Returns a copy of the report that is small enough for a key/value entry, and omits the
+     * {@linkplain #withoutTransientFields transient fields}.
      */
     static ObjectNode bounded(HaproxyReport report) {
         ObjectNode bounded = Json.mapper().valueToTree(report);

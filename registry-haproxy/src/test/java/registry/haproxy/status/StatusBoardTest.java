@@ -24,6 +24,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -479,6 +480,35 @@ class StatusBoardTest {
             await().until(() -> rounds.get() > 2 && fallback.values.containsKey(key));
             assertThat(local.sessions).hasValue(1);
             assertThat(fallback.sessions).hasValue(0);
+        }
+    }
+
+    @Test
+    void publishesAgainOnlyIfMoreThanTransientFieldsChange() throws IOException {
+        var clock = new VirtualClock();
+        var up = new AtomicInteger(1);
+        Supplier<HaproxyReport> report = () -> HaproxyReport.of(r -> {
+            r.errors = clock.nanos();
+            r.services = List.of(Backend.of(b -> {
+                b.up = up.get();
+                b.lastResponseAt = clock.now();
+            }));
+        });
+        String key = "/v1/kv/registry-haproxy/lb1" + directory;
+        try (var store = new FakeRegistry();
+                var agent = client(store.server.getAddress().getPort());
+                var publisher = new ReportPublisher(directory, () -> List.of(agent), report, clock)) {
+            publisher.start();
+            clock.advance(Duration.ZERO);
+            String first = store.values.get(key);
+            assertThat(first).contains("\"up\":1").doesNotContain("lastResponseAt", "errors");
+
+            clock.advance(Duration.ofSeconds(3));
+            assertThat(store.values).containsEntry(key, first);
+
+            up.set(2);
+            clock.advance(Duration.ofSeconds(1));
+            assertThat(store.values.get(key)).contains("\"up\":2");
         }
     }
 
