@@ -29,6 +29,7 @@ import registry.haproxy.config.AtomicFile;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.ControllerConfig.Subset;
+import registry.haproxy.config.Memoized;
 
 /**
  * The instances that HAProxy should serve, derived from the last successful response for each service. The state is
@@ -39,6 +40,7 @@ public final class DesiredState {
 
     private final Path file;
     private final Clock clock;
+    private final Memoized<Saved, byte[]> json = new Memoized<>(Json::write);
 
     @GuardedBy("this")
     private final Map<Selection, CachedService> services = new LinkedHashMap<>();
@@ -300,7 +302,7 @@ public final class DesiredState {
     public void save() throws IOException {
         // This method is not synchronized, because holding the lock during the fsync would delay
         // updates from the registry. The lock is held only during snapshot().
-        AtomicFile.write(file, Json.write(snapshot()));
+        AtomicFile.write(file, json.apply(snapshot()));
     }
 
     private synchronized Saved snapshot() {

@@ -19,6 +19,7 @@ import registry.common.task.Loop;
 import registry.haproxy.config.AtomicFile;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.Memoized;
 import registry.haproxy.config.StoredJson;
 import registry.haproxy.render.ConfigFile;
 import registry.haproxy.render.ServerStates;
@@ -28,7 +29,8 @@ import registry.haproxy.runtime.Slot;
 
 /**
  * The only writer of {@code haproxy.cfg} and of the route maps and state files that it refers to. It writes in the
- * background, so that a slow disk does not delay server changes. Thread-safe.
+ * background, so that a slow disk does not delay server changes. Each write compares the files with the disk, and thus
+ * reverts manual changes. Thread-safe.
  */
 public final class ConfigWriter implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ConfigWriter.class);
@@ -74,6 +76,18 @@ public final class ConfigWriter implements AutoCloseable {
             @Nullable SlotLayout layout,
             @Nullable String failure) {}
 
+    /** The servers of a structure, which alone determine a {@link Rendering}. */
+    private record Listing(Structure structure, SlotLayout layout) {
+        Rendering render() {
+            Path stateFile = structure.stateFile(layout);
+            return new Rendering(
+                    structure.render(layout, stateFile), stateFile, ServerStates.forStart(structure, layout));
+        }
+    }
+
+    private record Rendering(String config, Path stateFile, String startState) {}
+
+    private final Memoized<Listing, Rendering> rendering = new Memoized<>(Listing::render);
     private final ConfigFile file;
     private final Path structureFile;
     private final Path runningFile;
@@ -171,11 +185,11 @@ public final class ConfigWriter implements AutoCloseable {
     private void writeFiles(Contents contents) throws IOException {
         Structure structure = contents.structure();
         SlotLayout layout = contents.layout();
-        Path state = structure.stateFile(layout);
+        Rendering rendered = rendering.apply(new Listing(structure, layout));
+        Path state = rendered.stateFile();
         boolean isNew = !Files.exists(state);
         AtomicFile.write(state, ServerStates.forReload(structure, layout, contents.checkStates()), file.path());
-        AtomicFile.write(
-                Path.of(state + Structure.START_SUFFIX), ServerStates.forStart(structure, layout), file.path());
+        AtomicFile.write(Path.of(state + Structure.START_SUFFIX), rendered.startState(), file.path());
         Structure running = contents.running();
         boolean isReloadPending = running != null && running.version() != structure.version();
         if (running != null && isReloadPending && !running.equals(storedRunning)) {
@@ -193,7 +207,7 @@ public final class ConfigWriter implements AutoCloseable {
         if (previous != structure.version() && (previous == 0 || previous == contents.loadedVersion())) {
             file.backUp();
         }
-        file.write(structure.render(layout, state));
+        file.write(rendered.config());
         if (!structure.equals(stored)) {
             StoredJson.writePrivate(structureFile, structure);
             stored = structure;

@@ -2,6 +2,8 @@ package registry.haproxy.render;
 
 import static java.util.function.Predicate.not;
 
+import registry.haproxy.config.Memoized;
+import java.util.Arrays;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
@@ -58,7 +60,8 @@ public final class ConfigFile {
     private final HaproxyConfig haproxy;
     private final Path path;
     private final Duration validationTimeout;
-    private @Nullable String written;
+    private final Memoized<String, byte[]> utf8 = new Memoized<>(text -> text.getBytes(StandardCharsets.UTF_8));
+    private byte @Nullable [] written;
 
     public ConfigFile(HaproxyConfig haproxy) {
         this(haproxy, VALIDATION_TIMEOUT);
@@ -96,24 +99,31 @@ public final class ConfigFile {
 
     /** Replaces the file, and saves first what the user has written there. */
     public void write(String text) throws IOException {
-        saveOriginal();
-        if (written != null && Files.exists(path) && !text().equals(written)) {
+        byte[] content = utf8.apply(text);
+        boolean isIntact = written != null && AtomicFile.hasContent(path, written);
+        if (!isIntact) {
+            saveOriginal();
+            saveManualChanges();
+        }
+        if (!isIntact || !Arrays.equals(content, written)) {
+            AtomicFile.write(path, content, path, isPrivate(text));
+        }
+        written = content;
+        if (isPrivate(text)) {
+            AtomicFile.closeToOthers(path);
+            AtomicFile.closeToOthers(withSuffix(".good"));
+            AtomicFile.closeToOthers(withSuffix(".edited"));
+        }
+    }
+
+    private void saveManualChanges() throws IOException {
+        if (written != null && Files.exists(path)) {
             copyTo(withSuffix(".edited"));
             log.warn(
                     "overwriting manual changes to HAProxy configuration: path={} backup={}",
                     path,
                     withSuffix(".edited"));
         }
-        writeGenerated(path, text);
-        written = text;
-        if (isPrivate(text)) {
-            AtomicFile.closeToOthers(withSuffix(".good"));
-            AtomicFile.closeToOthers(withSuffix(".edited"));
-        }
-    }
-
-    private void writeGenerated(Path file, String text) throws IOException {
-        AtomicFile.write(file, text.getBytes(StandardCharsets.UTF_8), path, isPrivate(text));
     }
 
     private static boolean isPrivate(String text) {
@@ -210,7 +220,7 @@ public final class ConfigFile {
      */
     @Nullable
     String validate(String text, Path candidate) throws IOException {
-        writeGenerated(candidate, text);
+        AtomicFile.write(candidate, text.getBytes(StandardCharsets.UTF_8), path, isPrivate(text));
         try {
             var tail = new OutputTail(MAX_OUTPUT_BYTES);
             OptionalInt exit;

@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -422,6 +423,32 @@ class ReconcilerTest {
         clock.advance(Duration.ofSeconds(1));
         assertThat(file).hasContent(generated);
         assertThat(directory.resolve("haproxy.cfg.edited")).hasContent("# by hand\n");
+    }
+
+    @Test
+    void restoresDamagedAndDeletedFilesWhileNothingChanges() throws IOException {
+        haproxy.reply("show servers state", RecordingRuntimeApi.HEADER);
+        setInstances("a", 1);
+        setInstances("b", 2);
+        clock.advance(Duration.ofSeconds(10));
+        List<Path> files =
+                new ArrayList<>(List.of(directory.resolve("haproxy.cfg"), directory.resolve("last-good.json")));
+        try (Stream<Path> all = Files.walk(directory)) {
+            all.filter(file -> file.getFileName().toString().startsWith("server-state."))
+                    .forEach(files::add);
+        }
+        assertThat(files).hasSize(4);
+
+        for (Path file : files) {
+            String generated = Files.readString(file);
+            Files.writeString(file, generated.replace('1', '2'));
+            clock.advance(Duration.ofSeconds(1));
+            assertThat(file).hasContent(generated);
+
+            Files.delete(file);
+            clock.advance(Duration.ofSeconds(1));
+            assertThat(file).hasContent(generated);
+        }
     }
 
     @Test
