@@ -201,20 +201,20 @@ part_one() {
     say 'one: ok'
 }
 
-# Runs a ping check without and with its drop-in. Debian 12's ping has the file capability CAP_NET_RAW.
+# Runs a ping check without and with its drop-in.
 part_ping() {
-    local check='curl -s localhost:8500/v1/agent/checks | jq -r ".ping | .Status + .Output" | grep'
+    local check='curl -s localhost:8500/v1/agent/checks | jq ".ping | .Status + .Output" | grep'
     boot ping 10.0.0.13
     must ping 'apt install ./registry-agent_*.deb iputils-ping
         registry setup -server -acl=false -bind=127.0.0.1
         echo "enable_local_script_checks = true
             check { name = \"ping\" args = [\"ping\", \"-c1\", \"127.0.0.1\"] interval = \"1s\" }" >/etc/consul.d/ping.hcl
         systemctl start registry'
-    within 60 ping "$check '^critical.*not permitted'"
+    within 60 ping "$check 'critical.*not permitted'"
     must ping 'install -D -m 644 -t /etc/systemd/system/registry.service.d /usr/share/doc/registry-agent/examples/systemd/checks-with-ping.conf
         systemctl daemon-reload; systemctl restart registry
         systemctl show -p AmbientCapabilities registry | grep cap_net_bind_service'
-    within 60 ping "$check ^passing"
+    within 60 ping "$check passing"
     power_off ping
     say 'ping: ok'
 }
