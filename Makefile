@@ -179,6 +179,8 @@ bench: build ## benchmark registry beside Consul
 	@echo
 	@dev/bench/bench-load.py
 	@echo
+	@dev/bench/bench-features.py
+	@echo
 	@dev/bench/bench-ui.py
 	@echo
 	@dev/bench/bench-site.py

@@ -292,15 +292,17 @@ class Cluster(AgentGroup):
     """The standard cluster of the benchmarks. Entering the context waits until the cluster is ready.
 
     secure enables ACLs and gossip encryption. tls enables mutual TLS between agents, and replaces HTTP with HTTPS.
+    Other keyword arguments are added to the configuration of every agent.
     """
 
-    def __init__(self, program, servers, clients=0, secure=False, tls=False, raft_multiplier=1):
+    def __init__(self, program, servers, clients=0, secure=False, tls=False, raft_multiplier=1, **settings):
         super().__init__(program)
         common = {
             'retry_join': [self.address(i + 1) for i in range(servers)],
             'retry_interval': '1s',
             'performance': {'raft_multiplier': raft_multiplier},
             'limits': {'http_max_conns_per_client': 10_000},
+            **settings,
         }
         if secure:
             common.update(acl=ACL, encrypt=base64.b64encode(bytes(range(32))).decode())
