@@ -24,6 +24,7 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
 import registry.common.task.Clock;
+import registry.common.task.ExponentialBackoff;
 import registry.common.task.QueryCursor;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.LogSanitizer;
@@ -36,8 +37,7 @@ import registry.haproxy.config.LogSanitizer;
 final class ServiceWatch implements Runnable, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ServiceWatch.class);
     private static final Duration MIN_QUERY_INTERVAL = Duration.ofMillis(100);
-    private static final Duration MIN_BACKOFF_DELAY = Duration.ofMillis(100);
-    private static final Duration MAX_BACKOFF_DELAY = Duration.ofMillis(700);
+    private static final ExponentialBackoff BACKOFF = new ExponentialBackoff(100, 700);
     private static final Duration TIMEOUT_MARGIN = Duration.ofSeconds(1);
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
     private static final int MAX_LOGGED_SKIPS = 20;
@@ -378,8 +378,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         if (failures % agents.size() != 0) {
             return Duration.ZERO;
         }
-        int round = Math.min(failures / agents.size(), 4);
-        long millis = Math.min(MIN_BACKOFF_DELAY.toMillis() << (round - 1), MAX_BACKOFF_DELAY.toMillis());
+        long millis = BACKOFF.delayMillis(failures / agents.size());
         return Duration.ofMillis(ThreadLocalRandom.current().nextLong(millis / 2, millis + 1));
     }
 }

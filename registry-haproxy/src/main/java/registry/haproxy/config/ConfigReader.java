@@ -28,6 +28,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import registry.api.json.Json;
 import registry.common.os.DurableFiles;
+import registry.common.os.TextFiles;
 import registry.haproxy.config.ControllerConfig.AgentsTls;
 import registry.haproxy.config.ControllerConfig.FrontendConfig;
 import registry.haproxy.config.ControllerConfig.Mode;
@@ -71,11 +72,11 @@ public final class ConfigReader {
      */
     public static ControllerConfig read(Path file, Path location) {
         try {
-            return parse(location, Files.readString(file, StandardCharsets.UTF_8));
+            return parse(location, TextFiles.read(file));
         } catch (NoSuchFileException e) {
             throw new InvalidConfigException(file + ": file not found");
         } catch (IOException e) {
-            throw new InvalidConfigException(file + ": failed to read file: " + e);
+            throw new InvalidConfigException(file + ": failed to read file: " + DurableFiles.reason(e));
         }
     }
 

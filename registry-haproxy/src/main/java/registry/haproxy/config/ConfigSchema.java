@@ -4,9 +4,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
-import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,6 +13,7 @@ import java.util.stream.Collectors;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.common.net.GoUrl;
+import registry.common.os.TextFiles;
 
 /**
  * Validates a configuration file against {@code registry-haproxy.schema.json}. That JSON Schema defines the type and
@@ -49,11 +47,7 @@ public final class ConfigSchema {
     }
 
     public static String text() {
-        try (InputStream in = ConfigSchema.class.getResourceAsStream("/registry-haproxy.schema.json")) {
-            return new String(in.readAllBytes(), StandardCharsets.UTF_8);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+        return TextFiles.resource(ConfigSchema.class, "/registry-haproxy.schema.json");
     }
 
     /**

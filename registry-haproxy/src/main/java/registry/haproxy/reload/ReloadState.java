@@ -8,6 +8,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import registry.common.task.ExponentialBackoff;
 import registry.haproxy.config.ConfigSource;
 import registry.haproxy.render.Structure;
 import registry.haproxy.runtime.MasterCli.Processes;
@@ -42,7 +43,8 @@ public final class ReloadState {
     private static final Duration LOAD_TIMEOUT = Duration.ofMinutes(2);
     private static final int MAX_ATTEMPTS = 3;
     private static final Duration MIN_RETRY_DELAY = Duration.ofSeconds(30);
-    private static final Duration MAX_RETRY_DELAY = Duration.ofHours(1);
+    private static final ExponentialBackoff LOAD_BACKOFF = new ExponentialBackoff(
+            MIN_RETRY_DELAY.toMillis(), Duration.ofHours(1).toMillis());
 
     /** The action that the caller must take after a transition. */
     public enum Action {
@@ -477,11 +479,9 @@ public final class ReloadState {
      * connections on its other ports during that time.
      */
     private Duration nextBackoffDelay() {
-        if (!(rejection instanceof FailedLoad last)) {
-            return MIN_RETRY_DELAY;
-        }
-        Duration doubled = last.retryDelay().multipliedBy(2);
-        return doubled.compareTo(MAX_RETRY_DELAY) < 0 ? doubled : MAX_RETRY_DELAY;
+        long previousMillis =
+                rejection instanceof FailedLoad last ? last.retryDelay().toMillis() : 0;
+        return Duration.ofMillis(LOAD_BACKOFF.nextMillis(previousMillis));
     }
 
     private void fail(Structure structure, boolean isEdit, String reason, long now) {
