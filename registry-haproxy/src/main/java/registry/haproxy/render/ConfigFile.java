@@ -2,8 +2,6 @@ package registry.haproxy.render;
 
 import static java.util.function.Predicate.not;
 
-import registry.haproxy.config.Memoized;
-import java.util.Arrays;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
@@ -13,6 +11,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
@@ -33,6 +32,7 @@ import registry.haproxy.config.AtomicFile;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
 import registry.haproxy.config.LogSanitizer;
+import registry.haproxy.config.Memoized;
 import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.WorkerApi;
 

@@ -3,14 +3,14 @@ package registry.haproxy.runtime;
 import static registry.haproxy.runtime.Statistics.BACKENDS;
 import static registry.haproxy.runtime.Statistics.SERVERS;
 
-import org.jspecify.annotations.Nullable;
-import java.util.Objects;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import registry.haproxy.runtime.FailureWindow.Cause;
 import registry.haproxy.runtime.Statistics.Column;
 import registry.haproxy.runtime.Statistics.Row;
@@ -133,6 +133,7 @@ public final class ErrorRateTracker {
 
     /** Returns whether a server contributes to the failure rate of its backend. */
     public boolean isFailing(String backend, String server) {
-        return of(backend).isFailing() && seriesOf(new Key(backend, server)).window().isFailing();
+        return of(backend).isFailing()
+                && seriesOf(new Key(backend, server)).window().isFailing();
     }
 }

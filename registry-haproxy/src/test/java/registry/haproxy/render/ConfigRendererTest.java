@@ -1,6 +1,5 @@
 package registry.haproxy.render;
 
-import registry.haproxy.config.BackendSection;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -29,6 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.haproxy.RealHaproxy;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ConfigTemplate;
 import registry.haproxy.config.ControllerConfig;
@@ -279,7 +279,8 @@ class ConfigRendererTest {
 
         String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
 
-        assertThat(BackendSection.of(ConfigTemplate.frontendSettings(text).get("www")).last("maxconn"))
+        assertThat(BackendSection.of(ConfigTemplate.frontendSettings(text).get("www"))
+                        .last("maxconn"))
                 .contains(limit);
     }
 
