@@ -1,11 +1,10 @@
 package registry.cli.terminal;
 
-import java.io.BufferedReader;
 import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.Console;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -147,8 +146,11 @@ public record Terminal(
             char[] typed = console.readPassword("%s: ", prompt);
             return typed == null ? "" : new String(typed).strip();
         }
-        String line = new BufferedReader(new InputStreamReader(in, StandardCharsets.UTF_8)).readLine();
-        return line == null ? "" : line.strip();
+        var line = new ByteArrayOutputStream();
+        for (int next = in.read(); next >= 0 && next != '\n'; next = in.read()) {
+            line.write(next);
+        }
+        return TextFiles.decode(line.toByteArray(), "standard input").strip();
     }
 
     /**

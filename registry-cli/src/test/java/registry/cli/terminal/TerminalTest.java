@@ -3,7 +3,9 @@ package registry.cli.terminal;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -21,6 +23,14 @@ class TerminalTest {
         terminal.printError("c\u001b\r\nd\r");
 
         assertThat(printed.toString(UTF_8)).isEqualTo("key {\r\n\ta?b?\r\n}\r\n\nc?\r\nd\r\n");
+    }
+
+    @Test
+    void readsSecretFromFirstLineOfWindowsFileOnStandardInput() throws IOException {
+        var in = new ByteArrayInputStream("\ufeffsecret\r\nother\r\n".getBytes(UTF_8));
+        var terminal = new Terminal(in, System.out, System.err, Map.of(), false, false);
+
+        assertThat(terminal.secret("-", "Token")).isEqualTo("secret");
     }
 
     @ParameterizedTest
