@@ -15,9 +15,8 @@ TTL_CHECK = {'ttl': '1h', 'status': 'passing'}
 REGISTERED_SERVICES = 10
 
 
-def definitions(deployment: Deployment, check: dict[str, Any]) -> list[dict[str, Any]]:
-    return [{'name': f'local{number}', 'port': 8080, 'check': check}
-            for number in range(dataset.LOCAL_SERVICES * deployment.size)]
+def definitions(count: int, check: dict[str, Any]) -> list[dict[str, Any]]:
+    return [{'name': f'local{number}', 'port': 8080, 'check': check} for number in range(count)]
 
 
 def catalog_statuses(deployment: Deployment) -> list[str]:
@@ -35,7 +34,7 @@ def wait_for_sync(deployment: Deployment, services: list[str], tags: list[str]) 
 
 
 @contextlib.contextmanager
-def local_services(checks: dict[Deployment, dict[str, Any]]) -> Iterator[None]:
+def local_services(count: int, checks: dict[Deployment, dict[str, Any]]) -> Iterator[None]:
     """Defines services with the given check on each client agent, and waits until they pass in the catalog."""
     def apply(services: dict[Deployment, list[dict[str, Any]]]) -> None:
         for deployment in services:
@@ -44,7 +43,7 @@ def local_services(checks: dict[Deployment, dict[str, Any]]) -> Iterator[None]:
             wait_for(f'{deployment.name} to sync its services',
                      lambda: catalog_statuses(deployment) == ['passing'] * len(services[deployment]), 0.5)
 
-    apply({deployment: definitions(deployment, check) for deployment, check in checks.items()})
+    apply({deployment: definitions(count, check) for deployment, check in checks.items()})
     try:
         yield
     finally:
@@ -62,7 +61,7 @@ def operations(deployments: list[Deployment]) -> Iterator[Operation]:
         wait_for_sync(deployment, registered, tags)
 
     def reload(deployment: Deployment) -> None:
-        *unchanged, last = definitions(deployment, TTL_CHECK)
+        *unchanged, last = definitions(services, TTL_CHECK)
         tags = [f'revision{next(serial)}']
         deployment.define_services([*unchanged, last | {'tags': tags}])
         wait_for_sync(deployment, [last['name']], tags)
@@ -73,7 +72,7 @@ def operations(deployments: list[Deployment]) -> Iterator[Operation]:
     def read_metrics(deployment: Deployment) -> None:
         expect('presence of gauges', 'Gauges' in deployment.get('agent/metrics'), True)
 
-    with local_services(dict.fromkeys(deployments, TTL_CHECK)):
+    with local_services(services, dict.fromkeys(deployments, TTL_CHECK)):
         yield repeated('Agent: list services',
                        lambda each: expect('number of services', len(each.get('agent/services')), services))
         yield repeated('Agent: health of a service', read_health)

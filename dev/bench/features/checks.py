@@ -14,6 +14,8 @@ from .dataset import LOCAL_SERVICES
 from .deployment import Deployment, expect
 from .measure import PACED_SECONDS, Costs, Operation, paced
 
+# This number is multiplied by the size. As many scripts as other checks would saturate two cores.
+SCRIPT_CHECKS = 10
 TARGET_HOST, TARGET_PORT = 100, 28080
 
 
@@ -55,21 +57,21 @@ def count_runs(deployment: Deployment) -> int:
     return run_log(deployment).stat().st_size
 
 
-def check_runs(name: str, check: Callable[[Deployment], dict[str, Any]]) -> Operation:
+def check_runs(name: str, usual_count: int, check: Callable[[Deployment], dict[str, Any]]) -> Operation:
     """Returns the runs of a kind of check. The servers take no part in a run, so only the client agent counts."""
     def measure(deployments: list[Deployment]) -> Costs:
         # The interval grows with the number of checks, so that every size has the same number of runs per second.
-        interval = deployments[0].size
+        interval, count = deployments[0].size, usual_count * deployments[0].size
         # The runs are not spread evenly, so the measurement covers whole intervals.
         seconds = math.ceil(PACED_SECONDS / interval) * interval
         runs = paced(name, count=count_runs, seconds=seconds, clock=Deployment.agent_cpu_seconds)
         earlier_runs = {each: count_runs(each) for each in deployments}
         # registry runs new checks in a burst, unless they start as passing.
         settings = {'interval': f'{interval}s', 'status': 'passing'}
-        with local_services({each: check(each) | settings for each in deployments}):
+        with local_services(count, {each: check(each) | settings for each in deployments}):
             for deployment in deployments:
                 wait_for(f'{deployment.name} to run its checks',
-                         lambda: count_runs(deployment) - earlier_runs[deployment] >= LOCAL_SERVICES * deployment.size)
+                         lambda: count_runs(deployment) - earlier_runs[deployment] >= count)
             costs = runs.measure(deployments)
             for deployment in deployments:
                 expect(f'check statuses in {deployment.name}', set(catalog_statuses(deployment)), {'passing'})
@@ -82,6 +84,7 @@ def operations(deployments: list[Deployment]) -> Iterator[Operation]:
     with contextlib.ExitStack() as stack:
         for deployment in deployments:
             stack.enter_context(serve_target(deployment))
-        yield check_runs('Check: HTTP', lambda each: {'http': f'http://{target_address(each)}/'})
-        yield check_runs('Check: TCP', lambda each: {'tcp': target_address(each)})
-        yield check_runs('Check: script', lambda each: {'args': ['/bin/sh', '-c', 'echo >>"$0"', str(run_log(each))]})
+        yield check_runs('Check: HTTP', LOCAL_SERVICES, lambda each: {'http': f'http://{target_address(each)}/'})
+        yield check_runs('Check: TCP', LOCAL_SERVICES, lambda each: {'tcp': target_address(each)})
+        yield check_runs('Check: script', SCRIPT_CHECKS,
+                         lambda each: {'args': ['/bin/sh', '-c', 'echo >>"$0"', str(run_log(each))]})

@@ -112,6 +112,14 @@ class LoadBalancer:
         expect('presence of the last service', self.services[-1] in output, True)
 
 
+def dismiss_problems(deployment: Deployment) -> bool:
+    """Dismisses the outage that a stopped HAProxy leaves in the health summary. Returns whether there was one."""
+    problems = [problem['ID'] for problem in deployment.get('health/summary')['Problems'] if problem['Dismissible']]
+    for problem in problems:
+        deployment.put(f'health/dismiss/{problem}')
+    return bool(problems)
+
+
 def operations(deployments: list[Deployment]) -> Iterator[Operation]:
     with contextlib.ExitStack() as stack:
         balancers = {each: LoadBalancer(each, stack) for each in deployments if not each.is_consul}
@@ -126,3 +134,5 @@ def operations(deployments: list[Deployment]) -> Iterator[Operation]:
                     lambda each: balancers[each].change_instance(), clock=clock, registry_only=True)
         yield paced('Idle `registry-haproxy`, per second', clock=clock, registry_only=True)
         yield repeated('CLI: `registry-haproxy status`', lambda each: balancers[each].show_status(), registry_only=True)
+    for deployment in balancers:
+        wait_for('the stopped HAProxy to be dismissed', lambda: dismiss_problems(deployment))
