@@ -104,8 +104,9 @@ class LoadBalancer:
                 rows = [line.split() for line in response]
         except OSError as error:
             raise RequestError(f'{error!r} ({self.socket_file})') from error
-        # Columns 4 to 6 are srv_addr, srv_op_state and srv_admin_state.
-        return {row[4] for row in rows if row[5:7] == ['2', '0']}
+        # Columns 4 to 6 are srv_addr, srv_op_state and srv_admin_state. A slot that the configuration disables
+        # keeps the flag 4 after it has been enabled.
+        return {row[4] for row in rows if row[5:7] in (['2', '0'], ['2', '4'])}
 
     def show_status(self) -> None:
         output = self.deployment.run(self.program, 'status', '-config', self.config_file)
