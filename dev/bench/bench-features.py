@@ -53,14 +53,21 @@ def measure_size(deployments: list[Deployment], size: int, groups: list[str], re
     for deployment in deployments:
         dataset.grow(deployment, size)
         measure.warm_up(deployment, 'cluster', send_small_requests, factor=CLUSTER_WARM_UP_FACTOR)
+
+    @contextlib.contextmanager
+    def reporting_failure(name: str) -> Iterator[None]:
+        try:
+            yield
+        except BenchmarkError as error:
+            report.add_failure(name, size, error)
+            for deployment in deployments:
+                deployment.cluster.keep_logs = True
+
     for group in groups:
-        for operation in GROUPS[group](deployments):
-            try:
-                report.add(operation.name, size, operation.measure(deployments))
-            except BenchmarkError as error:
-                report.add_failure(operation.name, size, error)
-                for deployment in deployments:
-                    deployment.cluster.keep_logs = True
+        with reporting_failure(f'group {group}'):
+            for operation in GROUPS[group](deployments):
+                with reporting_failure(operation.name):
+                    report.add(operation.name, size, operation.measure(deployments))
 
 
 def main() -> None:

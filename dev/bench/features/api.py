@@ -3,6 +3,7 @@ import base64
 import gzip
 import itertools
 import json
+import time
 from collections.abc import Iterator
 
 from bench_cluster import TOKEN, wait_for
@@ -10,9 +11,10 @@ from bench_cluster import TOKEN, wait_for
 from . import dataset
 from .dataset import change_instance, change_key, serial
 from .deployment import Deployment, expect
-from .measure import Action, Costs, Operation, paced, repeated
+from .measure import Action, Costs, Operation, paced, repeated, warm_up
 
 EVENTS_PER_SECOND = 10
+EVENT_WARM_UP_INTERVAL_SECONDS = 0.25
 
 
 def listing(name: str, path: str, count: int, prepare: Action | None = None, limited: bool = False) -> Operation:
@@ -181,7 +183,13 @@ def event(deployments: list[Deployment]) -> Iterator[Operation]:
     def has_last_event(deployment: Deployment, events: list[dict[str, object]]) -> bool:
         return deployment.ids['last event'] in [each['ID'] for each in events]
 
+    def fire_without_backlog(deployment: Deployment) -> None:
+        fire(deployment)
+        time.sleep(EVENT_WARM_UP_INTERVAL_SECONDS)
+
     def fire_and_deliver(deployments: list[Deployment]) -> Costs:
+        for deployment in deployments:
+            warm_up(deployment, firing.name, fire_without_backlog)
         costs = firing.measure(deployments)
         for deployment in deployments:
             for agent in deployment.cluster.agents:
@@ -199,9 +207,10 @@ def event(deployments: list[Deployment]) -> Iterator[Operation]:
 
 def snapshot(deployments: list[Deployment]) -> Iterator[Operation]:
     archives: dict[str, bytes] = {}
+    leaders = {each: each.leader().connect() for each in deployments}
 
     def save(deployment: Deployment) -> None:
-        archives[deployment.name] = deployment.client.call('GET', '/v1/snapshot')
+        archives[deployment.name] = leaders[deployment].call('GET', '/v1/snapshot')
         last_key = dataset.key('data', dataset.KEYS * deployment.size - 1)
         expect('presence of the last key', last_key.encode() in gzip.decompress(archives[deployment.name]), True)
 
@@ -210,12 +219,12 @@ def snapshot(deployments: list[Deployment]) -> Iterator[Operation]:
         for server in deployment.cluster.servers:
             with server.connect() as client:
                 wait_for(f'{server.name} to restore the snapshot',
-                         lambda: 'unsaved' not in client.get('/v1/kv/?keys&separator=/&stale'), 0.1)
+                         lambda: client.get('/v1/kv/ready?keys&stale') == ['ready'], 0.1)
 
     def write_unsaved_key(deployment: Deployment) -> None:
-        deployment.put('kv/unsaved')
+        deployment.put('kv/ready-unsaved')
         for server in deployment.cluster.servers:
-            wait_for(f'{server.name} to apply a write', lambda: server.get('/v1/kv/unsaved?stale'), 0.05)
+            wait_for(f'{server.name} to apply a write', lambda: server.get('/v1/kv/ready-unsaved?stale'), 0.05)
 
     yield repeated('Snapshot: save', save, change_key)
     if len(archives) == len(deployments):

@@ -13,10 +13,10 @@ DEGRADED = 1
 
 
 def command(line: str, text: str, count: int | None = None, prepare: Action | None = None, status: int = 0,
-            registry_only: bool = False) -> Operation:
+            registry_only: bool = False, on_leader: bool = False) -> Operation:
     """Returns a command whose output must contain the text, and exactly count times if that is given."""
     def run(deployment: Deployment) -> None:
-        output = deployment.run(deployment.cluster.program, *line.split(), status=status)
+        output = deployment.run(deployment.cluster.program, *line.split(), status=status, on_leader=on_leader)
         if count is None:
             expect(f'presence of {text!r} in the output of {deployment.name}', text in output, True)
         else:
@@ -39,6 +39,6 @@ def operations(deployments: list[Deployment]) -> Iterator[Operation]:
     yield command('kv export data/', '"key"', dataset.KEYS * size, change_key)
     yield command('kv import @keys.json', 'Imported', len(entries),
                   lambda each: each.call('DELETE', 'kv/imported/?recurse'))
-    yield command('snapshot save backup.snap', 'Saved and verified', prepare=change_key)
+    yield command('snapshot save backup.snap', 'Saved and verified', prepare=change_key, on_leader=True)
     yield command('status', 'degraded', prepare=change_instance, status=DEGRADED, registry_only=True)
     yield command(f'why {degraded_service}', 'critical', prepare=change_instance, status=DEGRADED, registry_only=True)

@@ -6,7 +6,7 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
-from bench_cluster import HTTP_PORT, TIMEOUT_SECONDS, TOKEN, BenchmarkError, Cluster
+from bench_cluster import HTTP_PORT, TIMEOUT_SECONDS, TOKEN, Agent, BenchmarkError, Cluster
 
 from .cpu import CpuClock
 
@@ -50,6 +50,11 @@ class Deployment:
         """Returns the CPU time of the client agent alone."""
         return self.clocks[self.cluster.agents.index(self.agent)].seconds()
 
+    def leader(self) -> Agent:
+        """Returns the leader, which saves the snapshots, because Consul sometimes truncates a forwarded one."""
+        leader: Agent = self.cluster.leader_and_follower()[0]
+        return leader
+
     def call(self, method: str, path: str, body: object = None, token: str = TOKEN) -> Any:
         """Sends a request for a path below /v1, and returns the decoded response. Fails on an error status."""
         self.client.send(method, f'/v1/{path}', body, {'Authorization': f'Bearer {token}'})
@@ -61,10 +66,10 @@ class Deployment:
     def put(self, path: str, body: object = None) -> Any:
         return self.call('PUT', path, body)
 
-    def run(self, *command: str, status: int = 0) -> str:
-        """Runs a command against the client agent, and returns its output. Fails on any other exit status."""
-        environment = dict(os.environ, CONSUL_HTTP_ADDR=self.url, CONSUL_HTTP_TOKEN=TOKEN,
-                           CONSUL_CACERT=self.agent.ca_file)
+    def run(self, *command: str, status: int = 0, on_leader: bool = False) -> str:
+        """Runs a command against the client agent or the leader, and returns its output. Fails on any other status."""
+        url = f'https://{self.leader().address}:{HTTP_PORT}' if on_leader else self.url
+        environment = dict(os.environ, CONSUL_HTTP_ADDR=url, CONSUL_HTTP_TOKEN=TOKEN, CONSUL_CACERT=self.agent.ca_file)
         before = exited_children_cpu_seconds()
         result = subprocess.run(command, env=environment, cwd=self.directory, capture_output=True, text=True,
                                 timeout=TIMEOUT_SECONDS)

@@ -13,7 +13,7 @@ ROUNDS = int(os.environ.get('BENCH_ROUNDS', 3))
 WARM_UP_SECONDS = float(os.environ.get('BENCH_WARM_UP', 2))
 TURN_SECONDS = 0.2
 PACED_SECONDS = 2 * ROUNDS
-PACED_WARM_UP_SECONDS = 1
+PACED_WARM_UP_SECONDS = 3
 
 Action = Callable[[Deployment], object]
 Counter = Callable[[Deployment], float]
