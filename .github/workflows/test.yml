@@ -32,7 +32,7 @@ jobs:
           persist-credentials: false
           # The rolling upgrade tests need the tags and an earlier commit.
           fetch-depth: 0
-      # The tests install Consul, ntfy, Node.js, ShellCheck and Ruff from conda-forge.
+      # The tests install Consul, ntfy, Node.js, ShellCheck, Ruff and mypy from conda-forge.
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
