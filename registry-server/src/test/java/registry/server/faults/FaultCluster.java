@@ -13,6 +13,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
@@ -224,15 +225,21 @@ final class FaultCluster implements AutoCloseable {
 
     /**
      * Returns whether there is a leader, every server is a running voter, and the Raft configuration has no other
-     * peers.
+     * peers. First waits for a pending membership change, because a server is listed as a voter before its promotion is
+     * committed. Until then, a cluster of three cannot lose either of the other two.
      */
     boolean isHealthy() {
         Node leader = leader();
         ServerIncarnation leaderIncarnation = leader == null ? null : leader.incarnation();
-        return leaderIncarnation != null
+        if (leaderIncarnation == null) {
+            return false;
+        }
+        var isHealthy = new AtomicBoolean();
+        leaderIncarnation.consensus.withoutNewMembers(() -> isHealthy.set(leaderIncarnation.isReadyLeader()
                 && leaderIncarnation.consensus.peers().size() == nodes.size()
                 && alive().size() == nodes.size()
-                && alive().stream().allMatch(ServerIncarnation::isVoter);
+                && alive().stream().allMatch(ServerIncarnation::isVoter)));
+        return isHealthy.get();
     }
 
     void awaitHealthy(Duration timeout) {
