@@ -199,7 +199,7 @@ public record AclEndpoint(
     /**
      * Creates a route that creates, updates or deletes an ACL object. A secondary datacenter normally forwards the
      * request to the primary datacenter. It handles the request itself if the object is a new local token, or was
-     * created or modified in that secondary datacenter.
+     * created or modified in that secondary datacenter. It forwards an update only while its replicas are current.
      */
     private static ServerRoute<AclEndpoint> mutation(
             String method, String path, TableDef<?> table, ParserMethod parserMethod) {
@@ -207,9 +207,13 @@ public record AclEndpoint(
             Supplier<AclOp<?>> command = parserMethod.parse(endpoint.parser(), state, request);
             caller.require(WRITE);
             AclReplicator primary = endpoint.replicator.get();
-            return primary == null || isLocal(state, table, request.name(), command)
-                    ? ApiResponse.json(request, endpoint.propose(command.get()))
-                    : primary.forwardToPrimary(request);
+            if (primary == null || isLocal(state, table, request.name(), command)) {
+                return ApiResponse.json(request, endpoint.propose(command.get()));
+            }
+            if (method.equals("PUT") && path.endsWith("/") && !request.name().isEmpty()) {
+                primary.requireCurrentReplicas();
+            }
+            return primary.forwardToPrimary(request);
         });
     }
 

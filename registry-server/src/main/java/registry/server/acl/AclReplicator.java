@@ -290,6 +290,22 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     /**
+     * Rejects an update unless the last replication round has succeeded. Clients read an object and send it back whole,
+     * so an outdated replica would restore the permissions that the primary has since revoked.
+     */
+    synchronized void requireCurrentReplicas() {
+        if (!error.isEmpty()) {
+            throw ApiException.rejected(("cannot update ACLs through datacenter %s while ACL replication is failing. "
+                            + "Make the change in primary datacenter %s. Replication error: %s")
+                    .formatted(datacenter, primary.name(), error));
+        }
+        if (lastSuccess.equals(AclReplication.NEVER)) {
+            // The request is retried until this new leader has finished its first round.
+            throw ApiException.noLeader();
+        }
+    }
+
+    /**
      * Forwards a write to the primary datacenter with the caller's token. If the response has a {@code ModifyIndex},
      * waits up to two seconds for the write to be replicated.
      *

@@ -14,6 +14,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
@@ -251,6 +252,52 @@ final class AclReplicatorTest {
         await().until(() -> status("")
                 .lastErrorMessage()
                 .equals("the primary datacenter rejected the token in acl.tokens.replication: ACL not found"));
+    }
+
+    /** The web UI and the CLI read an object in the secondary, change one field, and send the whole object. */
+    @Test
+    void rejectsUpdateFromOutdatedReplicaUntilReplicationResumes() {
+        var replicationToken = new AtomicReference<>(ROOT);
+        secondary.server.startAclReplication(new PrimaryDatacenter("dc0", link, replicationToken::get));
+        String id = createPolicy(primary, ROOT, "app", RULES);
+        JsonNode token = createToken(primary, ROOT, "app", false);
+        await().until(() -> mayRead(token.path("SecretID").asText()));
+        replicationToken.set("made up");
+        await().until(() -> {
+            createToken(primary, ROOT, "app", false);
+            return !status("").lastErrorMessage().isEmpty();
+        });
+        write(primary, ROOT, "PUT /v1/acl/policy/", id, Map.of("Name", "app", "Rules", ""));
+
+        assertThatThrownBy(() -> write(secondary, ROOT, "PUT /v1/acl/policy/", id, Map.of("Name", "b", "Rules", RULES)))
+                .hasMessageContainingAll("replication is failing", "primary datacenter dc0", "ACL not found");
+
+        // These writes do not depend on a replica.
+        String local =
+                createToken(secondary, ROOT, "app", true).path("AccessorID").asText();
+        write(secondary, ROOT, "PUT /v1/acl/token/", local, Map.of("Description", "changed", "Local", true));
+        deleteToken(secondary, createToken(primary, ROOT, "app", false));
+
+        replicationToken.set(ROOT);
+        await().until(() -> status("").lastErrorMessage().isEmpty());
+        assertThat(mayRead(token.path("SecretID").asText())).isFalse();
+        write(secondary, ROOT, "PUT /v1/acl/policy/", id, Map.of("Name", "app", "Rules", RULES));
+        await().until(() -> mayRead(token.path("SecretID").asText()));
+    }
+
+    @Test
+    void newLeaderDefersUpdatesUntilItsFirstRound() {
+        var secret = new CompletableFuture<String>();
+        try (AclReplicator replicator = standaloneReplicator(secret::join)) {
+            try {
+                assertThat(assertThrows(ApiException.class, replicator::requireCurrentReplicas)
+                                .kind())
+                        .isEqualTo(ApiException.Kind.NO_LEADER);
+            } finally {
+                secret.complete(ROOT);
+            }
+            await().ignoreException(ApiException.class).untilAsserted(replicator::requireCurrentReplicas);
+        }
     }
 
     /** Starts a replicator with its own store, which reads {@link #isLeader} and {@link #now}. */
