@@ -110,6 +110,11 @@ class Http2Test {
             assertThat(response.headers().firstValue("X-Consul-Reason").orElseThrow())
                     .contains(" %E6%97%A5 ");
             assertThat(response.headers().firstValue("X-Site")).hasValue("%E6%97%A5 b");
+
+            String longName = "%E6%97%A5".repeat(3_000);
+            assertThat(client.send(get("/v1/agent/health/service/" + kind + "/" + longName), BodyHandlers.ofString())
+                            .statusCode())
+                    .isEqualTo(404);
         }
     }
 
