@@ -37,7 +37,7 @@ final class FaultyProxy implements AutoCloseable {
         return "http://127.0.0.1:" + server.getAddress().getPort() + "/ui/";
     }
 
-    /** Delays the requests for a path until {@link #repair}. */
+    /** Delays the requests for a path until {@link #release} or {@link #repair}. */
     void hold(String path) {
         repaired = new CompletableFuture<>();
         heldPath = path;
@@ -48,10 +48,14 @@ final class FaultyProxy implements AutoCloseable {
         cutPath = path;
     }
 
-    void repair() {
+    void release() {
         heldPath = "";
-        cutPath = "";
         repaired.complete(true);
+    }
+
+    void repair() {
+        cutPath = "";
+        release();
     }
 
     private void forward(HttpExchange exchange) throws IOException {

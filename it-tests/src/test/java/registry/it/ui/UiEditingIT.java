@@ -206,6 +206,26 @@ final class UiEditingIT {
     }
 
     @Test
+    void rollbackOfSaveWithLostResponseIsConflict() throws Exception {
+        agent.put("/v1/kv/rolled-back", "old");
+        open("#/key/rolled-back");
+        browser.fill("textarea", "longer");
+        proxy.hold(TXN);
+        browser.click("button", "Save");
+        browser.awaitText("form:has(.primary:disabled)", "Waiting for the agent");
+        browser.fill("textarea", "typed later");
+        proxy.cut(TXN);
+        proxy.release();
+        browser.awaitText(".field-hint", "6 bytes");
+
+        agent.put("/v1/kv/rolled-back", "old");
+
+        browser.awaitText("[role=alert]", "changed this key");
+        browser.click("button", "Discard my changes");
+        awaitSaved();
+    }
+
+    @Test
     void retryAfterLostResponseShowsTheFirstTokenAndGuardsItsSecret() throws Exception {
         open("#/acls/tokens/create");
         browser.fill("[name=description]", "only once");

@@ -96,8 +96,15 @@ function Editor({path, name, stored}) {
         }
     });
     useLayoutEffect(() => {
-        if (!isEdited && !submission.busy && draftAt(path) === draft) {
+        if (draftAt(path) !== draft) {
+            return;
+        }
+        const storedIndex = replaces.indexOf(stored.value);
+        if (!isEdited && !submission.busy) {
             discardDraft();
+        } else if (storedIndex > 0) {
+            // A save has taken effect, even if its response is lost. Earlier values are obsolete.
+            update({replaces: replaces.slice(storedIndex)});
         }
     });
     const keep = () => {
