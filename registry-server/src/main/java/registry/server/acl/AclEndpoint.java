@@ -199,7 +199,8 @@ public record AclEndpoint(
     /**
      * Creates a route that creates, updates or deletes an ACL object. A secondary datacenter normally forwards the
      * request to the primary datacenter. It handles the request itself if the object is a new local token, or was
-     * created or modified in that secondary datacenter. It forwards an update only while its replicas are current.
+     * created or modified in that secondary datacenter. It forwards an update only if the last replication round has
+     * succeeded.
      */
     private static ServerRoute<AclEndpoint> mutation(
             String method, String path, TableDef<?> table, ParserMethod parserMethod) {

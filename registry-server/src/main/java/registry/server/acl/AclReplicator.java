@@ -112,7 +112,7 @@ public final class AclReplicator implements AutoCloseable {
 
     private Duration step() throws InterruptedException {
         if (!isLeader.getAsBoolean()) {
-            resetLag();
+            forgetLastRound();
             lastComparison = null;
             return RETRY_DELAY;
         }
@@ -137,11 +137,12 @@ public final class AclReplicator implements AutoCloseable {
     }
 
     /**
-     * Forgets the last success while this server is not the leader. Another server may replicate in the meantime, so
-     * the old time would overstate the lag if this server is elected again.
+     * Forgets the last round while this server is not the leader. Another server may replicate in the meantime, so the
+     * old result would be wrong if this server is elected again.
      */
-    private synchronized void resetLag() {
+    private synchronized void forgetLastRound() {
         lastSuccess = AclReplication.NEVER;
+        error = "";
         leaderSince = now();
     }
 
@@ -244,7 +245,7 @@ public final class AclReplicator implements AutoCloseable {
 
     synchronized AclReplication status() {
         if (!isLeader.getAsBoolean()) {
-            resetLag();
+            forgetLastRound();
         }
         return new AclReplication(
                 /* enabled= */ true,
@@ -270,7 +271,7 @@ public final class AclReplicator implements AutoCloseable {
             return List.of();
         }
         if (!isLeader.getAsBoolean()) {
-            resetLag();
+            forgetLastRound();
             return List.of();
         }
         if (lagStart().isAfter(clock.now().minus(FAILURE_REPORT_DELAY))) {

@@ -393,8 +393,10 @@ final class AclReplicatorTest {
             isLeader.set(false);
             now.set(now.get().plusSeconds(3_600));
             assertThat(replicator.findings()).isEmpty();
+            await().until(() -> replicator.status().lastErrorMessage().isEmpty());
 
             isLeader.set(true);
+            await().until(() -> !replicator.status().lastErrorMessage().isEmpty());
             assertThat(replicator.findings()).isEmpty();
             now.set(now.get().plusSeconds(60));
             assertThat(replicator.findings()).hasSize(1);
