@@ -17,6 +17,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import registry.cli.terminal.Terminal;
@@ -29,6 +30,7 @@ public final class CommandLine implements AutoCloseable {
     private final List<String> requests = Collections.synchronizedList(new ArrayList<>());
     private final Map<String, String> environment = new HashMap<>();
     private final Map<String, String> headers = new ConcurrentHashMap<>();
+    private final Set<InetSocketAddress> clients = ConcurrentHashMap.newKeySet();
 
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
     private final ByteArrayOutputStream err = new ByteArrayOutputStream();
@@ -98,6 +100,11 @@ public final class CommandLine implements AutoCloseable {
         return List.copyOf(requests);
     }
 
+    /** Returns the number of connections on which requests have arrived. */
+    public int connections() {
+        return clients.size();
+    }
+
     /** Returns the value of a header in the last request, or "" if that request did not include the header. */
     String header(String name) {
         return headers.getOrDefault(name, "");
@@ -112,6 +119,7 @@ public final class CommandLine implements AutoCloseable {
         String request = exchange.getRequestMethod() + " " + exchange.getRequestURI();
         String body = new String(exchange.getRequestBody().readAllBytes(), StandardCharsets.UTF_8);
         requests.add(body.isEmpty() ? request : request + " " + body);
+        clients.add(exchange.getRemoteAddress());
         headers.clear();
         exchange.getRequestHeaders().forEach((name, values) -> headers.put(name, values.getFirst()));
         if (!awaitedError.isEmpty()) {
@@ -121,9 +129,6 @@ public final class CommandLine implements AutoCloseable {
                 request, new StubResponse(404, ("unexpected " + request).getBytes(StandardCharsets.UTF_8)));
         byte[] bytes = response.body();
         exchange.getResponseHeaders().add("X-Consul-Index", "7");
-        // A real agent responds with "Connection: close" when the client sends that header. The
-        // JDK's server does not, so the stub adds the header itself.
-        exchange.getResponseHeaders().add("Connection", "close");
         exchange.sendResponseHeaders(response.status(), bytes.length == 0 ? -1 : bytes.length);
         exchange.getResponseBody().write(bytes);
         exchange.close();

@@ -50,7 +50,7 @@ final class AgentRelay implements AutoCloseable {
             String reason = response.header("X-Consul-Reason")
                     .map(value -> "X-Consul-Reason: " + value + "\r\n")
                     .orElse("");
-            String text = "HTTP/1.1 %d -\r\n%sContent-Length: %d\r\n\r\n%s"
+            String text = "HTTP/1.1 %d -\r\nConnection: close\r\n%sContent-Length: %d\r\n\r\n%s"
                     .formatted(response.status(), reason, response.body().length, response.text());
             Channels.newOutputStream(connection).write(text.getBytes(UTF_8));
             return response;

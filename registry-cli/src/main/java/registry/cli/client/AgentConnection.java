@@ -116,7 +116,7 @@ public final class AgentConnection implements AutoCloseable {
             headers.put("Authorization", "Basic " + Base64.getEncoder().encodeToString(text));
         }
         isAnonymous = token.isEmpty();
-        return RegistryClient.shortLived(address(), headers, tls());
+        return RegistryClient.withHeaders(address(), headers, tls());
     }
 
     private String token() {

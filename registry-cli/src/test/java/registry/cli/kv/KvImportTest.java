@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.AutoClose;
@@ -27,6 +28,17 @@ class KvImportTest {
     private final CommandLine line = new CommandLine().on("PUT /v1/kv/a", 200, "true");
 
     KvImportTest() throws IOException {}
+
+    /** Over HTTPS, a handshake costs several times as much as a write. */
+    @Test
+    void reusesItsConnection() {
+        String input = Collections.nCopies(100, VALID).toString();
+
+        assertThat(line.runWith(input, "kv", "import", "-").code()).isZero();
+
+        assertThat(line.requests()).hasSize(100);
+        assertThat(line.connections()).isLessThan(50);
+    }
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """

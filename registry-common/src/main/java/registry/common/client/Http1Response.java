@@ -52,6 +52,7 @@ public final class Http1Response {
 
     private final InputStream in;
     private final int maxLineChars;
+    private final boolean isHttp10;
     private final String status;
     private final Map<String, List<String>> headers = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
 
@@ -66,6 +67,7 @@ public final class Http1Response {
         if (!first.startsWith("HTTP/") || space < 0) {
             throw new ProtocolException("malformed HTTP response \"" + first + "\"");
         }
+        isHttp10 = first.startsWith("HTTP/1.0");
         status = new String(first.substring(space + 1).strip().getBytes(ISO_8859_1), UTF_8);
         if (!status.matches("(?s)[0-9]{3}.*")) {
             throw new ProtocolException("malformed HTTP status code \"" + status + "\"");
@@ -192,7 +194,8 @@ public final class Http1Response {
 
     /** Returns whether the connection can be reused after the body has been read. */
     boolean isKeepAlive() throws IOException {
-        return (isChunked() || length() != UNTIL_CLOSED)
+        return !isHttp10
+                && (isChunked() || length() != UNTIL_CLOSED)
                 && !header("Connection").equalsIgnoreCase("close");
     }
 

@@ -133,6 +133,11 @@ public final class RegistryClient implements AutoCloseable {
         this.keepsConnections = keepsConnections;
     }
 
+    /** Returns a client that reuses connections and sends the given headers with each request. */
+    public static RegistryClient withHeaders(URI agent, Map<String, String> headers, ClientTls tls) {
+        return new RegistryClient(agent, headers, tls, true);
+    }
+
     /** Returns a client that opens a new connection for each request. */
     public static RegistryClient shortLived(URI agent, Map<String, String> headers, ClientTls tls) {
         return new RegistryClient(agent, headers, tls, false);

@@ -94,9 +94,22 @@ final class RegistryClientTest {
     void retriesReadWhenPooledConnectionWasClosed() throws Exception {
         try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress());
                 var client = new RegistryClient(URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
-            Thread.ofVirtual().start(() -> serveOneRequestPerConnection(server));
+            Thread.ofVirtual().start(() -> serveOneRequestPerConnection(server, RESPONSE));
             for (int n = 0; n < 3; n++) {
                 assertThat(client.get("/v1/kv/a", WAKEUP_TIMEOUT).text()).isEqualTo("one");
+            }
+        }
+    }
+
+    /** An HTTP/1.0 proxy closes the connection without announcing it, and a write cannot be retried. */
+    @Test
+    void doesNotReuseHttp10Connection() throws Exception {
+        try (var server = new ServerSocket(0, 9, InetAddress.getLoopbackAddress());
+                var client = new RegistryClient(URI.create("http://127.0.0.1:" + server.getLocalPort()), null)) {
+            Thread.ofVirtual().start(() -> serveOneRequestPerConnection(server, RESPONSE.replace("1.1", "1.0")));
+            for (int n = 0; n < 3; n++) {
+                assertThat(client.put("/v1/kv/a", new byte[0], WAKEUP_TIMEOUT).text())
+                        .isEqualTo("one");
             }
         }
     }
@@ -167,11 +180,11 @@ final class RegistryClientTest {
         }
     }
 
-    private static void serveOneRequestPerConnection(ServerSocket server) {
+    private static void serveOneRequestPerConnection(ServerSocket server, String response) {
         while (true) {
             try (Socket connection = server.accept()) {
                 if (connection.getInputStream().read(new byte[4_096]) > 0) {
-                    connection.getOutputStream().write(RESPONSE.getBytes(UTF_8));
+                    connection.getOutputStream().write(response.getBytes(UTF_8));
                 }
             } catch (IOException closed) {
                 return;
