@@ -184,7 +184,7 @@ public final class ClusterBinding implements AutoCloseable {
         return Optional.of(
                 selected.isEmpty()
                         ? ("this agent cannot determine which cluster to use: %s. Set retry_join to the "
-                                        + "servers of a single cluster")
+                                        + "servers of a single cluster, and check that they are running")
                                 .formatted(others)
                         : ("this agent belongs to cluster %s, but no server of that cluster "
                                         + "responds. These servers do respond: %s. "

@@ -20,7 +20,7 @@ import registry.common.identity.ServerStatus.Phase;
  *
  * <ol>
  *   <li>An agent without a cluster selects the cluster at its join addresses. If it finds none there and only one
- *       cluster is visible, it selects that one.
+ *       cluster is visible, it selects that one, provided that one of its responding servers is alive in gossip.
  *   <li>An agent whose join addresses have changed keeps its cluster if that is at one of them. Otherwise it moves to
  *       the cluster at the new addresses after {@link #DISCOVERY_TIMEOUT}.
  *   <li>Any other agent stays with its servers until they have been silent for {@link #SILENCE_TIMEOUT}, or until a
@@ -267,8 +267,18 @@ public final class ClusterSelector {
         return serverOfOnly(clusters, candidates);
     }
 
+    /**
+     * Skips servers that are not alive in gossip, because an unrelated one can respond at a failed member's address.
+     */
     private static Optional<ServerStatus> onlyVisible(View view, List<ServerStatus> serving) {
-        return serverOfOnly(Set.copyOf(clusterOfNodes(view, true).values()), serving);
+        Set<String> alive = view.members().stream()
+                .filter(member -> member.state() == MembershipView.State.ALIVE)
+                .map(MembershipView.Peer::id)
+                .collect(Collectors.toSet());
+        List<ServerStatus> inPool = serving.stream()
+                .filter(each -> alive.contains(each.server().nodeId()))
+                .toList();
+        return serverOfOnly(Set.copyOf(clusterOfNodes(view, true).values()), inPool);
     }
 
     private static Optional<ServerStatus> serverOfOnly(Set<String> clusters, List<ServerStatus> servers) {

@@ -48,13 +48,17 @@ class ClusterSelectorTest {
     }
 
     private static MembershipView.Peer member(ServerStatus status) {
+        return member(status, MembershipView.State.ALIVE);
+    }
+
+    private static MembershipView.Peer member(ServerStatus status, MembershipView.State state) {
         return new MembershipView.Peer(
                 status.server().nodeId(),
                 status.server().name(),
                 "10.0.0.1",
                 true,
                 8300,
-                MembershipView.State.ALIVE,
+                state,
                 new TreeMap<>(),
                 new TreeMap<>(Map.of(MembershipView.CLUSTER_ID, status.clusterId())));
     }
@@ -96,6 +100,18 @@ class ClusterSelectorTest {
         selector = new ClusterSelector(Selection.NONE, joinAddresses, 0);
         selector.update(new ClusterSelector.View(List.of(member(other)), joinAddresses, Set.of("x1"), List.of()), 0);
         assertThat(selector.selection().clusterId()).isEmpty();
+    }
+
+    /** The agent also polls the addresses of failed members, at which an unrelated server may now run. */
+    @Test
+    void newAgentDoesNotUseClusterOutsideItsGossipPool() {
+        selector = new ClusterSelector(Selection.NONE, joinAddresses, 0);
+        for (ServerStatus failed : List.of(own, other)) {
+            var members = List.of(member(failed, MembershipView.State.FAILED));
+            selector.update(new ClusterSelector.View(members, joinAddresses, Set.of(), List.of(other)), 0);
+            assertThat(selector.clusterId()).isEmpty();
+        }
+        assertThat(run(1, other)).isEqualTo("other");
     }
 
     @Test
