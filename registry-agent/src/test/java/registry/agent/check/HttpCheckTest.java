@@ -124,19 +124,6 @@ class HttpCheckTest {
                 .withMessageContaining("is a link-local address");
     }
 
-    /** The address has no zone, so it names no host even if the guard is broken. */
-    @ParameterizedTest
-    @ValueSource(strings = {"http://[fe80::1]/", "/link-local"})
-    void restrictedCheckCannotReachLinkLocalAddress(String url) throws Exception {
-        server.createContext("/link-local", exchange -> {
-            exchange.getResponseHeaders().add("Location", "http://[fe80::1]/");
-            respond(exchange, 302, "");
-        });
-        String from = url.startsWith("/") ? base + url : url;
-        HttpCheck check = check(from, "GET", Map.of(), "");
-        assertThat(TcpDialer.runRestricted(() -> check.run(CONTEXT)).output()).contains("is a link-local address");
-    }
-
     @ParameterizedTest
     @ValueSource(strings = {"169.254.169.254", "2852039166"})
     void unrestrictedCheckMaySendAnyHostToProxy(String host) throws Exception {

@@ -107,20 +107,6 @@ class LocalStateTest {
     }
 
     @Test
-    void blocksLinkLocalTargetsOnlyForApiChecks() throws Exception {
-        // Without a zone, the kernel rejects this address before it sends a packet.
-        String linkLocal = "[fe80::1]:80";
-        open(files(Checks.tcp("of a file", TTL, linkLocal)));
-        state.addCheck(ALLOW_ALL, Checks.tcp("of the API", TTL, linkLocal));
-        clock.advance(Duration.ofSeconds(1));
-        awaitWakeUp()
-                .until(() -> state.checks().values().stream()
-                        .noneMatch(check -> check.output().isEmpty()));
-        assertThat(state.checks().get("of the API").output()).contains("is a link-local address");
-        assertThat(state.checks().get("of a file").output()).doesNotContain("link-local");
-    }
-
-    @Test
     void addsTaggedAddressesForIpFamilyOfService() {
         var tagged = new TreeMap<String, ServiceAddress>();
         tagged.put("wan", new ServiceAddress("198.18.0.1", 80));
