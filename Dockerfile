@@ -7,15 +7,15 @@
 # replace the "dist" stage: --build-context dist=target/with-runtime/registry
 
 FROM debian:13-slim AS build
-# binutils strips the native libraries. curl sends the requests that train the AOT caches.
+# binutils strips the native libraries. curl downloads Maven, and sends the requests that train the AOT caches.
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends binutils curl make maven openjdk-25-jdk-headless \
+    && apt-get install -y --no-install-recommends binutils ca-certificates curl make openjdk-25-jdk-headless \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /src
 COPY . .
 # An AOT cache works only with the Java runtime that created it. "make dist" creates the image's runtime and its caches,
 # so "make build" skips the caches.
-RUN --mount=type=cache,target=/root/.m2,sharing=locked make build AOT=no && make dist
+RUN --mount=type=cache,target=/root/.m2,sharing=locked dev/install/maven.sh && make build AOT=no && make dist
 
 FROM scratch AS dist
 COPY --from=build /src/target/with-runtime/registry /

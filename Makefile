@@ -1,4 +1,4 @@
-# Run `make help` for a list of targets. Requires JDK 25 or later and Maven 3.8 or later.
+# Run `make help` for a list of targets. Requires JDK 25 or later and Maven 3.10 or later.
 #   M=registry-server   build only this module and its dependencies (lint, fmt)
 #   T=KvEndpointTest    run only this test class or pattern (unit, it, native-test, soak, fuzz, mutation, kubernetes-test)
 #   P=registry.server.kv  the package or class to mutate (mutation)
@@ -10,7 +10,7 @@
 #   TEST_CONTEXT=NAME   the kubectl context of a disposable cluster (kubernetes-test)
 #   TEST_IMAGE=NAME:TAG an agent image that this cluster can run (kubernetes-test)
 
-# `run` and `test` install a missing JDK, and then call make again.
+# `run` and `test` install a missing JDK or Maven, and then call make again.
 ifneq ($(filter-out run test help clean docs docs-serve kubernetes-test,$(or $(MAKECMDGOALS),help)),)
 export JAVA_HOME := $(shell sh dev/build/find-jdk.sh)
 ifeq ($(JAVA_HOME),)
@@ -19,10 +19,10 @@ endif
 endif
 
 # Debian installs haproxy, nft and mkfs.ext4 in directories that are not on the PATH of ordinary users.
-export PATH := $(PATH):/usr/sbin:/sbin
+export PATH := $(CURDIR)/target/maven/bin:$(PATH):/usr/sbin:/sbin
 
 # Expands to the command $1, or stops make if that command is missing. $2 says what to install.
-require = $(if $(shell command -v $1 2>/dev/null),$1,$(error $1 was not found: install $2, or let `make run` or `make test` install it))
+require = $(if $(or $(wildcard target/maven/bin/$1),$(shell command -v $1 2>/dev/null)),$1,$(error $1 was not found: install $2, or let `make run` or `make test` install it))
 
 DOCKER ?= docker
 HOME_DIR := target/registry
@@ -37,7 +37,7 @@ TRACED := AutoJoinIT\#onlyMigrationCheck*,ConformanceIT,ConsulDataIT,DamagedData
 COMMIT := $(shell git describe --always --dirty --abbrev=10 --exclude='*' 2>/dev/null)
 # DOCS_URL is the address of the documentation site, to which the web UI links by default.
 # Maven prints only compiler warnings and test summaries. See .mvn/maven.config.
-MVN = $(call require,mvn,Maven 3.8 or newer) -q -T1 -DskipDistribution $(COMMIT:%=-Dcommit=+%) $(DOCS_URL:%=-Ddocs.url=%) $(MAVEN_ARGS)
+MVN = $(call require,mvn,Maven 3.10 or newer) -q -T1 -DskipDistribution $(COMMIT:%=-Dcommit=+%) $(DOCS_URL:%=-Ddocs.url=%) $(MAVEN_ARGS)
 # Suppresses the "Tests are skipped" messages.
 NO_UNIT_TESTS := -Dorg.slf4j.simpleLogger.log.org.apache.maven.plugin.surefire=warn
 STEP = $(call require,python3,Python 3) dev/test/test-step.py
@@ -81,11 +81,13 @@ $(AOT_STAMP): $(STAMP)
 
 run: ## start a demo: three servers, three backends, HAProxy and registry-haproxy
 	@dev/install/build-tools.sh haproxy
+	@dev/install/maven.sh
 	@$(MAKE) -s build
 	@exec env JAVA_HOME="$$(sh dev/build/find-jdk.sh)" dev/run.sh
 
 test: ## run the unit tests, simulations, conformance tests and one cluster test
 	@dev/install/build-tools.sh
+	@dev/install/maven.sh
 	@$(MAKE) -s test-steps
 
 test-steps:
@@ -201,8 +203,8 @@ docs-serve: dev/website/node_modules ## serve the documentation site and reload 
 	@npm --prefix dev/website run --silent dev
 
 dev/website/node_modules: dev/website/package-lock.json
-	@node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' 2>/dev/null && command -v npm >/dev/null || { \
-		echo "The documentation site needs Node.js 20 or newer and npm. On Debian 13: sudo apt-get install nodejs npm" >&2; exit 1; }
+	@node -e 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)' 2>/dev/null && command -v npm >/dev/null || { \
+		echo "The documentation site needs Node.js 26 or newer and npm: see https://nodejs.org" >&2; exit 1; }
 	@npm --prefix dev/website ci --ignore-scripts --no-audit --no-fund
 	@touch $@
 

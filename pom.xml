@@ -40,7 +40,7 @@
     <archunit.version>1.5.1</archunit.version>
     <asm.version>9.11.1</asm.version>
     <assertj.version>3.27.7</assertj.version>
-    <awaitility.version>4.3.0</awaitility.version>
+    <awaitility.version>4.4.1</awaitility.version>
     <axe-core.version>4.11.3</axe-core.version>
     <commons-compress.version>1.28.0</commons-compress.version>
     <disruptor.version>4.0.0</disruptor.version>
@@ -50,15 +50,15 @@
     <commit/>
     <!-- The default of ui_config.docs_url. The Makefile sets this property from DOCS_URL. -->
     <docs.url/>
-    <error-prone.version>2.52.0</error-prone.version>
+    <error-prone.version>2.54.0</error-prone.version>
     <graalvm.version>25.0.2</graalvm.version>
     <jackson.version>2.23.1</jackson.version>
-    <javalin.version>7.2.4</javalin.version>
+    <javalin.version>7.3.0</javalin.version>
     <jctools.version>4.0.7</jctools.version>
     <jetty.version>12.1.16</jetty.version>
-    <jgroups.version>5.5.7.Final</jgroups.version>
+    <jgroups.version>5.5.9.Final</jgroups.version>
     <jraft.version>1.4.1</jraft.version>
-    <json-schema-validator.version>1.5.9</json-schema-validator.version>
+    <json-schema-validator.version>3.0.9</json-schema-validator.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
     <kotlin.version>2.5.0</kotlin.version>
@@ -67,12 +67,12 @@
     <palantir-java-format.version>2.103.0</palantir-java-format.version>
     <pcollections.version>5.0.0</pcollections.version>
     <protobuf.version>4.37.1</protobuf.version>
-    <aws-sdk.version>2.59.16</aws-sdk.version>
-    <httpcore.version>5.4.4</httpcore.version>
-    <msgpack.version>0.9.12</msgpack.version>
-    <nimbus-jose-jwt.version>10.10</nimbus-jose-jwt.version>
+    <aws-sdk.version>2.61.10</aws-sdk.version>
+    <httpcore.version>5.5.1</httpcore.version>
+    <msgpack.version>0.9.15</msgpack.version>
+    <nimbus-jose-jwt.version>10.11.2</nimbus-jose-jwt.version>
     <re2j.version>1.9</re2j.version>
-    <rocksdb.version>11.8.1</rocksdb.version>
+    <rocksdb.version>11.14.0</rocksdb.version>
     <slf4j.version>2.0.20</slf4j.version>
     <swagger-parser.version>2.1.49</swagger-parser.version>
 
@@ -105,11 +105,12 @@
            FloggerArgumentToString      Flogger is not a dependency, and loading this check slows down every compilation
            InlineFormatString           a name makes a long template easier to read
            LongDoubleConversion         metrics are doubles, and need no more than 53 bits
+           MixedMutabilityReturnType    reports an early return of List.of(), and recommends Guava
            StaticAssignmentOfThrowable  exceptions that serve as signals are created once
            StringSplitter               recommends Guava, which is not a dependency
            ThreadPriorityCheck          virtual threads are not preempted, so long computations must yield
            UndefinedEquals              collections of pending futures rely on identity -->
-    <error-prone>-Xplugin:ErrorProne -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:AddressSelection:OFF -Xep:AnnotateFormatMethod:OFF -Xep:ArrayRecordComponent:OFF -Xep:CanonicalDuration:OFF -Xep:EnumOrdinal:OFF -Xep:FloggerArgumentToString:OFF -Xep:InlineFormatString:OFF -Xep:LongDoubleConversion:OFF -Xep:StaticAssignmentOfThrowable:OFF -Xep:StringSplitter:OFF -Xep:ThreadPriorityCheck:OFF -Xep:UndefinedEquals:OFF</error-prone>
+    <error-prone>-Xplugin:ErrorProne -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:AddressSelection:OFF -Xep:AnnotateFormatMethod:OFF -Xep:ArrayRecordComponent:OFF -Xep:CanonicalDuration:OFF -Xep:EnumOrdinal:OFF -Xep:FloggerArgumentToString:OFF -Xep:InlineFormatString:OFF -Xep:LongDoubleConversion:OFF -Xep:MixedMutabilityReturnType:OFF -Xep:StaticAssignmentOfThrowable:OFF -Xep:StringSplitter:OFF -Xep:ThreadPriorityCheck:OFF -Xep:UndefinedEquals:OFF</error-prone>
   </properties>
 
   <dependencyManagement>
@@ -178,7 +179,7 @@
       <dependency>
         <groupId>commons-io</groupId>
         <artifactId>commons-io</artifactId>
-        <version>2.20.0</version>
+        <version>2.22.0</version>
       </dependency>
       <dependency>
         <groupId>com.alipay.sofa</groupId>
@@ -389,7 +390,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-resources-plugin</artifactId>
-          <version>3.3.1</version>
+          <version>3.5.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
@@ -403,7 +404,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-surefire-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.7.0</version>
           <configuration>
             <argLine>${test.jvm} ${test.junit}</argLine>
             <skipTests>${skipUnitTests}</skipTests>
@@ -427,7 +428,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-failsafe-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.7.0</version>
           <configuration>
             <argLine>${test.jvm} ${test.junit}</argLine>
             <redirectTestOutputToFile>true</redirectTestOutputToFile>
@@ -458,7 +459,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-enforcer-plugin</artifactId>
-          <version>3.7.0</version>
+          <version>3.8.0</version>
         </plugin>
         <plugin>
           <groupId>org.cyclonedx</groupId>
@@ -478,7 +479,7 @@
         <plugin>
           <groupId>com.diffplug.spotless</groupId>
           <artifactId>spotless-maven-plugin</artifactId>
-          <version>3.11.0</version>
+          <version>3.12.0</version>
           <configuration>
             <java>
               <!-- This step also removes unused imports. -->
@@ -508,7 +509,7 @@
                   <message>registry is built with JDK 25 or newer: set JAVA_HOME to one, or use make, which looks for it</message>
                 </requireJavaVersion>
                 <requireMavenVersion>
-                  <version>[3.8,)</version>
+                  <version>[3.10,)</version>
                 </requireMavenVersion>
                 <dependencyConvergence/>
               </rules>

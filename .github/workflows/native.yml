@@ -28,7 +28,7 @@ jobs:
       - name: Install the build tools
         run: >
           apt-get update && apt-get install -y --no-install-recommends
-          ca-certificates curl gcc git libc6-dev make maven python3 zlib1g-dev
+          ca-certificates curl gcc git libc6-dev make python3 zlib1g-dev
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
@@ -42,6 +42,7 @@ jobs:
           distribution: temurin
           java-version: 25
           check-latest: true
+      - run: dev/install/maven.sh
       - uses: graalvm/setup-graalvm@0def53c0fd8534bc13416c9469f5be45265824fd # v1.6.3
         with:
           distribution: mandrel

@@ -65,7 +65,8 @@ jobs:
           distribution: temurin
           java-version: 25
           check-latest: true
-      - run: sudo apt-get update && sudo apt-get install -y jq maven rpm
+      - run: dev/install/maven.sh
+      - run: sudo apt-get update && sudo apt-get install -y jq rpm
       - run: dev/release/publish.sh build
         env:
           DOCS_URL: ${{ needs.check.outputs.docs-url }}
@@ -90,7 +91,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: 22
+          node-version: 26
       - run: dev/release/publish.sh site
         env:
           DOCS_URL: ${{ needs.check.outputs.docs-url }}
@@ -113,11 +114,12 @@ jobs:
           distribution: temurin
           java-version: 25
           check-latest: true
+      - run: dev/install/maven.sh
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
           pattern: release-*
           path: target/parts
-      - run: dev/release/publish.sh test-kit
+      - run: PATH=$PWD/target/maven/bin:$PATH dev/release/publish.sh test-kit
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
           name: release-test-kit

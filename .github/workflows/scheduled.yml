@@ -33,7 +33,7 @@ jobs:
       - name: Install the build tools
         run: >
           apt-get update && apt-get install -y --no-install-recommends
-          bind9-dnsutils ca-certificates curl gcc git haproxy iproute2 jq libc6-dev make maven openssl python3
+          bind9-dnsutils ca-certificates curl gcc git haproxy iproute2 jq libc6-dev make openssl python3
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
@@ -47,9 +47,10 @@ jobs:
           distribution: temurin
           java-version: 25
           check-latest: true
+      - run: dev/install/maven.sh
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: 22
+          node-version: 26
       - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           # Maven uses the home directory from /etc/passwd, not the $HOME that GitHub sets.
@@ -82,7 +83,8 @@ jobs:
           distribution: temurin
           java-version: 25
           check-latest: true
-      - run: sudo apt-get update && sudo apt-get install -y jq maven
+      - run: dev/install/maven.sh
+      - run: sudo apt-get update && sudo apt-get install -y jq
       - run: make images-test
 
   haproxy:
@@ -97,7 +99,7 @@ jobs:
       - name: Install HAProxy and the build tools
         run: >
           apt-get update && apt-get install -y --no-install-recommends
-          'haproxy=3.4.*' ca-certificates curl git make maven procps python3
+          'haproxy=3.4.*' ca-certificates curl git make procps python3
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
@@ -106,10 +108,12 @@ jobs:
           distribution: temurin
           java-version: 25
           check-latest: true
+      - run: dev/install/maven.sh
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: sh dev/install/test-programs.sh && make build
       - name: Run the HAProxy tests
         run: >
+          PATH=$PWD/target/maven/bin:$PATH
           python3 dev/test/test-step.py haproxy mvn -q -pl scenario-tests,it-tests -am verify -DskipDistribution
           -Dtest='registry/haproxy/**/*Test' -Dit.test='registry/it/haproxy/*IT'
       - if: failure()
@@ -130,7 +134,7 @@ jobs:
           distribution: temurin
           java-version: 25
           check-latest: true
-      - run: sudo apt-get update && sudo apt-get install -y maven
+      - run: dev/install/maven.sh
       # Kubernetes would try to pull an image with the tag "latest".
       - run: make images && docker tag registry-agent registry-agent:test
       # The runner's image includes kind and kubectl.
@@ -153,6 +157,7 @@ jobs:
           distribution: temurin
           java-version: 25
           check-latest: true
+      - run: dev/install/maven.sh
       - name: Get the SBOM of the latest release, or build one if there is no release
         env:
           GH_TOKEN: ${{ github.token }}
@@ -162,7 +167,7 @@ jobs:
             gh release download "$tag" --pattern '*.cdx.json' --output sbom.cdx.json
           else
             sudo apt-get update
-            sudo apt-get install -y jq maven rpm
+            sudo apt-get install -y jq rpm
             make release AOT=no
             cp target/release/*.cdx.json sbom.cdx.json
           fi

@@ -26,7 +26,7 @@ jobs:
       options: --privileged --init --volume /dev:/dev
     steps:
       - name: Install the build tools
-        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git make maven python3
+        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git make python3
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
@@ -42,6 +42,7 @@ jobs:
           distribution: temurin
           java-version: 25
           check-latest: true
+      - run: dev/install/maven.sh
       - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           # Maven uses the home directory from /etc/passwd, not the $HOME that GitHub sets.
@@ -87,7 +88,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: 22
+          node-version: 26
       - run: make docs
       - run: npm --prefix dev/website test
 

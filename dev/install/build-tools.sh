@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs what `make test` lacks, or with the argument "haproxy", what `make run` lacks. The programs come from apt. If
-# apt has no JDK 25, micromamba installs conda-forge's in target/jdk. Installs nothing unless everything is available.
+# Installs the packages that `make test` lacks, or with the argument "haproxy", those that `make run` lacks. If apt has
+# no JDK 25, micromamba installs conda-forge's in target/jdk. Installs nothing unless everything is available.
 set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit
 
@@ -9,8 +9,8 @@ has() { command -v "$1" >/dev/null; }
 jdk=openjdk-25-jdk-headless
 missing=()
 sh dev/build/find-jdk.sh >/dev/null 2>&1 || missing+=("$jdk")
-for program in mvn python3 curl "$@"; do
-    has "$program" || missing+=("${program/mvn/maven}")
+for program in python3 curl "$@"; do
+    has "$program" || missing+=("$program")
 done
 ((${#missing[@]})) || exit 0
 
@@ -20,7 +20,6 @@ fail() {
     for package in "${missing[@]}"; do
         case $package in
             "$jdk") echo "  JDK 25 or newer: get Temurin from https://adoptium.net and set JAVA_HOME" ;;
-            maven) echo "  Maven 3.8 or newer: the package maven, or https://maven.apache.org" ;;
             *) echo "  the package $package" ;;
         esac
     done
@@ -40,7 +39,7 @@ apt_offers() {
 
 packages='' conda=()
 for package in "${missing[@]}"; do
-    if apt_offers "${package/maven/maven (>= 3.8)}"; then
+    if apt_offers "$package"; then
         packages+=" $package"
     elif [[ $package != "$jdk" ]]; then
         fail "no suitable $package is available from apt"
@@ -66,8 +65,7 @@ print_plan() {
     echo "Some programs are missing. These commands install them:"
     [[ -z $packages ]] || echo "  ${sudo:+sudo }apt-get update && ${sudo:+sudo }$install"
     [[ -z ${conda-} ]] || echo "  ${conda[*]}"
-    # Debian's Maven depends on a Java runtime.
-    [[ ! $packages =~ jdk|maven ]] || echo "This may change the host's default Java."
+    [[ $packages != *jdk* ]] || echo "This may change the host's default Java."
     [[ $packages != *haproxy* ]] || echo "HAProxy's service will be disabled."
 }
 if [[ -t 0 ]]; then

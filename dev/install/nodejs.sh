@@ -4,7 +4,7 @@
 set -eu
 cd "$(dirname "$0")/../.."
 
-version=24.16
+version=26.10
 prefix=$PWD/target/nodejs/$version
 if [ ! -x "$prefix/bin/node" ]; then
     if ! command -v micromamba >/dev/null; then

@@ -11,8 +11,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
-import com.networknt.schema.JsonSchemaFactory;
-import com.networknt.schema.SpecVersion;
+import com.networknt.schema.InputFormat;
+import com.networknt.schema.SchemaRegistry;
+import com.networknt.schema.SpecificationVersion;
 import io.swagger.v3.parser.OpenAPIV3Parser;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -189,8 +190,9 @@ final class ClusterCommandIT {
     private static void assertMatches(JsonNode spec, String schema, JsonNode value) {
         ObjectNode root = JSON.createObjectNode().put("$ref", "#/components/schemas/" + schema);
         root.set("components", spec.get("components"));
-        var factory = JsonSchemaFactory.getInstance(SpecVersion.VersionFlag.V202012);
-        assertThat(factory.getSchema(root).validate(value)).isEmpty();
+        var schemas = SchemaRegistry.withDefaultDialect(SpecificationVersion.DRAFT_2020_12);
+        assertThat(schemas.getSchema(root.toString()).validate(value.toString(), InputFormat.JSON))
+                .isEmpty();
     }
 
     @ParameterizedTest

@@ -213,17 +213,20 @@ final class ConformanceIT {
             case UNIX -> "unix://" + socket;
             default -> "http://127.0.0.1:" + ports.http();
         };
-        if (via == Via.HTTPS) {
-            Certificates certificates = Certificates.in(directory);
-            certificates.addTo(setup).arguments("-https-port=" + httpsPort);
-            variables = certificates.variables();
-        } else if (via == Via.UNIX) {
-            setup.with("addresses", Map.of("http", "127.0.0.1 unix://" + socket));
-        } else if (via == Via.CLIENT) {
-            other.without("acl");
-            setup.with("server", false)
-                    .without("bootstrap_expect")
-                    .with("retry_join", List.of("127.0.0.1:" + otherPorts.gossip()));
+        switch (via) {
+            case HTTPS -> {
+                Certificates certificates = Certificates.in(directory);
+                certificates.addTo(setup).arguments("-https-port=" + httpsPort);
+                variables = certificates.variables();
+            }
+            case UNIX -> setup.with("addresses", Map.of("http", "127.0.0.1 unix://" + socket));
+            case CLIENT -> {
+                other.without("acl");
+                setup.with("server", false)
+                        .without("bootstrap_expect")
+                        .with("retry_join", List.of("127.0.0.1:" + otherPorts.gossip()));
+            }
+            default -> {}
         }
         try (AgentProcess second = other.start();
                 AgentProcess agent = setup.start()) {

@@ -9,8 +9,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.networknt.schema.JsonSchemaFactory;
-import com.networknt.schema.SpecVersion;
+import com.networknt.schema.InputFormat;
+import com.networknt.schema.SchemaRegistry;
+import com.networknt.schema.SpecificationVersion;
 import io.swagger.v3.parser.OpenAPIV3Parser;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -254,9 +255,9 @@ final class OpenApiIT {
     private void validate(String context, JsonNode schema, JsonNode value) {
         ObjectNode root = (ObjectNode) closed(schema);
         root.putObject("components").set("schemas", closedSchemas);
-        JsonSchemaFactory.getInstance(SpecVersion.VersionFlag.V202012)
-                .getSchema(root)
-                .validate(value)
+        SchemaRegistry.withDefaultDialect(SpecificationVersion.DRAFT_2020_12)
+                .getSchema(root.toString())
+                .validate(value.toString(), InputFormat.JSON)
                 .forEach(violation -> violations.add(context + ": " + violation));
     }
 
