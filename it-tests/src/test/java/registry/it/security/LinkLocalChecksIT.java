@@ -3,11 +3,13 @@ package registry.it.security;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -58,12 +60,13 @@ final class LinkLocalChecksIT {
         Path target = Files.writeString(directory.resolve("haproxy.cfg"), TARGET);
         Path settings = Files.writeString(directory.resolve("agent.hcl"), SETTINGS.formatted(enabled));
         Path service = Files.writeString(directory.resolve("web.json"), SERVICE);
-        try (Sandbox sandbox = Sandbox.open()) {
+        try (Sandbox sandbox = openSandbox()) {
             assertThat(sandbox.sh("ip addr add 169.254.7.7/32 dev lo").exit()).isZero();
-            processes.add(sandbox.start("haproxy -db -f " + target, directory.resolve("haproxy.log")));
+            processes.add(sandbox.start("haproxy -db -f '%s'".formatted(target), directory.resolve("haproxy.log")));
             processes.add(sandbox.start(
-                    Launcher.registry() + " agent -dev -config-file " + settings, directory.resolve("agent.log")));
-            String register = "curl -sf -T " + service + " http://127.0.0.1:8500/v1/agent/service/register";
+                    "'%s' agent -dev -config-file '%s'".formatted(Launcher.registry(), settings),
+                    directory.resolve("agent.log")));
+            String register = "curl -sf -T '%s' http://127.0.0.1:8500/v1/agent/service/register".formatted(service);
             await().until(() -> sandbox.sh(register).exit() == 0);
 
             await().untilAsserted(() -> assertThat(result(sandbox, "file")).startsWith("passing"));
@@ -72,6 +75,14 @@ final class LinkLocalChecksIT {
                         .as(id)
                         .containsPattern(enabled ? "^passing" : "^critical .*169.254.7.7 is a link-local address"));
             }
+        }
+    }
+
+    private static Sandbox openSandbox() {
+        try {
+            return Sandbox.open();
+        } catch (IOException e) {
+            return Assumptions.abort(e.getMessage());
         }
     }
 
