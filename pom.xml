@@ -510,6 +510,7 @@
                 </requireJavaVersion>
                 <requireMavenVersion>
                   <version>[3.10,)</version>
+                  <message>registry is built with Maven 3.10 or newer: install it, or run dev/install/maven.sh and use make</message>
                 </requireMavenVersion>
                 <dependencyConvergence/>
               </rules>
