@@ -37,6 +37,8 @@ import org.rocksdb.Status;
 import org.rocksdb.WALRecoveryMode;
 import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import registry.common.os.AsyncLogStream;
 import registry.common.os.DiskIo;
 import registry.common.os.PrivateFiles;
@@ -63,6 +65,8 @@ public class NodeStore implements AutoCloseable {
 
     /** The column family for a server's Raft metadata, such as its term, vote, Raft ID and cluster ID. */
     public static final String META = "meta";
+
+    private static final Logger log = LoggerFactory.getLogger(NodeStore.class);
 
     private static final List<String> FAMILIES = List.of("default", LOCAL, LOG, META);
 
@@ -92,6 +96,7 @@ public class NodeStore implements AutoCloseable {
     private final Map<String, ColumnFamilyHandle> families = new TreeMap<>();
     private final RocksDB db;
     private final WalSyncMarker syncedSequence;
+    private final ManifestMarker syncedManifest;
     private final RowBackups backups;
 
     /**
@@ -118,6 +123,7 @@ public class NodeStore implements AutoCloseable {
         this.directory = directory;
         this.ownsDirectory = ownsDirectory;
         Path database = directory.database();
+        syncedManifest = new ManifestMarker(database);
         List<ColumnFamilyDescriptor> descriptors = new ArrayList<>();
         for (String name : FAMILIES) {
             ColumnFamilyOptions familyOptions = name.equals(LOG) ? logOptions : smallOptions;
@@ -131,6 +137,7 @@ public class NodeStore implements AutoCloseable {
             if (syncWalAndCheckForData(database)) {
                 requireFamilies(database);
             }
+            syncedManifest.verify();
             opened = RocksDB.open(options, database.toString(), descriptors, handles);
             opened.verifyChecksum();
             syncedSequence = new WalSyncMarker(database);
@@ -153,6 +160,7 @@ public class NodeStore implements AutoCloseable {
             families.put(FAMILIES.get(i), handles.get(i));
         }
         backups = new RowBackups(directory.path());
+        recordManifest();
     }
 
     /**
@@ -257,7 +265,7 @@ public class NodeStore implements AutoCloseable {
 
     private static DBOptions databaseOptions() {
         var properties = new Properties();
-        // This option detects a truncated manifest. The Java API has no setter for it.
+        // This option detects the loss of a WAL file that the manifest still needs. The Java API has no setter for it.
         properties.setProperty("track_and_verify_wals_in_manifest", "true");
         return DBOptions.getDBOptionsFromProps(properties)
                 .setCreateIfMissing(true)
@@ -348,7 +356,10 @@ public class NodeStore implements AutoCloseable {
         try {
             long before = db.getLatestSequenceNumber();
             WriteOptions writeOptions = sync ? synced : unsynced;
-            DiskIo.run(() -> db.write(writeOptions, batch));
+            DiskIo.run(() -> {
+                db.write(writeOptions, batch);
+                recordManifest();
+            });
             if (sync) {
                 DiskIo.run(() -> syncedSequence.advanceTo(before + batch.count()));
             }
@@ -356,6 +367,19 @@ public class NodeStore implements AutoCloseable {
             throw new RocksDBException(e.toString());
         } finally {
             closeLock.readLock().unlock();
+        }
+    }
+
+    private void recordManifest() {
+        if (syncedManifest.isCurrent()) {
+            return;
+        }
+        try {
+            // Unlike the file's length, this size does not include a record that is still being synced.
+            RocksDB.LiveFiles live = db.getLiveFiles(/* flushMemtable= */ false);
+            syncedManifest.record(live.files, live.manifestFileSize);
+        } catch (IOException | RocksDBException e) {
+            log.warn("failed to record the length of the database's manifest", e);
         }
     }
 
@@ -495,6 +519,8 @@ public class NodeStore implements AutoCloseable {
         } finally {
             closeLock.writeLock().unlock();
         }
+        db.cancelAllBackgroundWork(/* wait= */ true);
+        recordManifest();
         families.values().forEach(ColumnFamilyHandle::close);
         db.close();
         closeOptions();

@@ -18,7 +18,10 @@ import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Random;
 import java.util.concurrent.Executors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -259,21 +262,101 @@ class NodeStoreTest {
         Files.delete(file);
         assertDamaged(image, kind + " gone");
         int rejected = 0;
-        for (int part = 0; part < 12; part++) {
+        // Cut the manifest in every record. A record's header has seven bytes.
+        int parts = kind.equals("MANIFEST") ? original.length / 7 : 12;
+        for (int part = 0; part < parts; part++) {
             Path cut = tmp.resolve("cut-" + part);
             copy(image, cut);
             Files.write(
                     cut.resolve("db").resolve(file.getFileName()),
-                    Arrays.copyOf(original, original.length * part / 12));
+                    Arrays.copyOf(original, original.length * part / parts));
             try (NodeStore store = NodeStore.open(cut)) {
                 assertThat(get(store, NodeStore.LOCAL, "first")).isEqualTo("yes");
                 assertThat(get(store, NodeStore.LOG, "key 999")).hasSize(100);
                 assertThat(get(store, NodeStore.META, "last")).isEqualTo("yes");
             } catch (DamagedDatabaseException e) {
                 rejected++;
+                assertDamaged(cut, "second start");
             }
         }
         assertThat(rejected).isPositive();
+    }
+
+    /** RocksDB does not track the last WAL file of an earlier process, and deletes it after the flush. */
+    @Test
+    void rejectsManifestWithoutLastFlushBeforeDeletingItsTable() throws Exception {
+        try (NodeStore store = NodeStore.open(tmp)) {
+            put(store, NodeStore.LOG, "flushed", "yes", true);
+        }
+        int length;
+        try (NodeStore store = NodeStore.open(tmp);
+                var options = new FlushOptions()) {
+            put(store, NodeStore.LOCAL, "only in the WAL", "yes", true);
+            length = (int) Files.size(newest(tmp, "MANIFEST"));
+            store.db().flush(options, store.family(NodeStore.LOG));
+        }
+        Path manifest = newest(tmp, "MANIFEST");
+        byte[] whole = Files.readAllBytes(manifest);
+
+        Files.write(manifest, Arrays.copyOf(whole, length));
+        assertDamaged(tmp, "cut before the flush");
+
+        Files.write(manifest, whole);
+        try (NodeStore store = NodeStore.open(tmp)) {
+            assertThat(get(store, NodeStore.LOG, "flushed")).isEqualTo("yes");
+        }
+    }
+
+    @Test
+    void ignoresDamagedManifestMarker() throws IOException {
+        try (NodeStore store = NodeStore.open(tmp)) {
+            put(store, NodeStore.META, "k", "v", true);
+        }
+        Path marker = tmp.resolve("db/synced-manifest");
+        for (int at = 0; at < Files.size(marker); at++) {
+            byte[] bytes = Files.readAllBytes(marker);
+            bytes[at] ^= 0x40;
+            Files.write(marker, bytes);
+            try (NodeStore store = NodeStore.open(tmp)) {
+                assertThat(get(store, NodeStore.META, "k")).isEqualTo("v");
+            }
+        }
+    }
+
+    /** Each round continues on a copy of the open database, as after a crash, or on a checkpoint. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3})
+    @Tag("verify")
+    void intactDatabaseOpensAfterRandomFlushesAndCrashes(int seed) throws Exception {
+        var random = new Random(seed);
+        List<String> families = List.of(NodeStore.LOCAL, NodeStore.LOG, NodeStore.META);
+        Map<String, String> familyOfKey = new HashMap<>();
+        for (int round = 0; round < 60; round++) {
+            Path data = tmp.resolve("round-" + round);
+            try (NodeStore store = NodeStore.open(data);
+                    var options = new FlushOptions()) {
+                familyOfKey.forEach(
+                        (key, family) -> assertThat(get(store, family, key)).isEqualTo(key));
+                for (int step = random.nextInt(8); step > 0; step--) {
+                    String family = families.get(random.nextInt(families.size()));
+                    if (random.nextInt(3) == 0) {
+                        store.db().flush(options, store.family(family));
+                    } else {
+                        String key = round + "/" + step;
+                        put(store, family, key, key, random.nextBoolean());
+                        familyOfKey.put(key, family);
+                    }
+                }
+                Path next = tmp.resolve("round-" + (round + 1));
+                if (random.nextInt(5) == 0) {
+                    store.copyTo(next);
+                } else {
+                    store.db().pauseBackgroundWork();
+                    copy(data, next);
+                    store.db().continueBackgroundWork();
+                }
+            }
+        }
     }
 
     @ParameterizedTest
