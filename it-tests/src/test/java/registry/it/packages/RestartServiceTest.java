@@ -31,6 +31,9 @@ class RestartServiceTest {
                Node Type:       voter
             """;
 
+    /** The name of a mapped file by which the script recognizes an agent. */
+    private static final String AGENT_MAPPING = "librocksdb";
+
     @TempDir
     private Path directory;
 
@@ -155,25 +158,38 @@ class RestartServiceTest {
                 .doesNotContain("restart");
     }
 
-    @ParameterizedTest
-    @CsvSource({"'this agent has no gossip key, so it admits', false", "a health watch is invalid, true"})
-    void leavesAgentRunningOnlyIfItWouldLackGossipKey(String error, boolean restarts) throws Exception {
-        Process agent = new ProcessBuilder("sh", "-c", "read -r _", "agent").start();
+    /** Runs the script while a shell with the argument "agent" runs, for which {@code validate} has this result. */
+    private Result runWithProcess(String executable, int exitCode, String output) throws Exception {
+        Path shell = Files.copy(Path.of("/bin/sh"), directory.resolve(executable));
+        Process process = new ProcessBuilder(shell.toString(), "-c", "read -r _", "agent").start();
         try {
-            String registry =
-                    "[ \"$*\" != 'validate -quiet -pid %d' ] || { echo 'Config validation failed: %s' >&2; exit 1; }"
-                            .formatted(agent.pid(), error);
-            Result result = run("3 servers, 8 services", registry);
-            if (restarts) {
-                assertThat(result.all()).isEqualTo("restart registry.service\n");
-            } else {
-                assertThat(result.out()).isEmpty();
-                assertThat(result.err())
-                        .contains("the old version is still running", "its next start will fail", error);
-            }
+            String registry = "[ \"$*\" != 'validate -quiet -pid %d' ] || { echo '%s' >&2; exit %d; }"
+                    .formatted(process.pid(), output, exitCode);
+            return run("3 servers, 8 services", registry);
         } finally {
-            agent.destroyForcibly().waitFor();
+            process.destroyForcibly().waitFor();
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"Config validation failed: web.hcl is not UTF-8", ""})
+    void leavesAgentRunningAfterAnyErrorOfValidate(String error) throws Exception {
+        Result result = runWithProcess(AGENT_MAPPING, 1, error);
+        assertThat(result.out()).isEmpty();
+        assertThat(result.err())
+                .contains("the old version is still running", "rejects its configuration", "registry: " + error)
+                .contains("systemctl restart registry");
+    }
+
+    @Test
+    void restartsAgentWithValidConfiguration() throws Exception {
+        assertThat(runWithProcess(AGENT_MAPPING, 0, "a warning").all()).isEqualTo("restart registry.service\n");
+    }
+
+    @Test
+    void doesNotValidateArgumentsOfWrapperScript() throws Exception {
+        assertThat(runWithProcess("wrapper", 1, "data_dir cannot be empty").all())
+                .isEqualTo("restart registry.service\n");
     }
 
     @Test
