@@ -73,6 +73,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - run: echo "GOSSIP_KEY=$(openssl rand -base64 32)" >.env
       - run: docker compose up --build --wait
       - run: curl --fail --silent --show-error http://localhost:8080/ | grep 'Hello from web'
       - run: curl --fail --silent --show-error --output /dev/null http://localhost:8500/ui/

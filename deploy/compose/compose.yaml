@@ -1,9 +1,7 @@
 # A demonstration cluster: three servers, two backends and HAProxy.
 # It has no ACLs, so its ports are published only on localhost. See docs/guides/containers.md.
 #
-# It has no gossip key either, because a key in this file would be no secret, and ports 8300 and 8301 are not published.
-# encrypt_verify_incoming = false lets its containers join each other without one. In production, set encrypt instead.
-#
+#   echo "GOSSIP_KEY=$(openssl rand -base64 32)" >.env      once, to create the key that all agents share
 #   docker compose up --wait
 #   curl http://localhost:8080/     a backend, through HAProxy
 #   http://localhost:8500/ui/       the web UI
@@ -22,13 +20,14 @@ x-agent: &agent
 x-server: &server
   <<: *agent
   command: >-
-    agent -server -bootstrap-expect=3 -ui -client=0.0.0.0 -hcl=encrypt_verify_incoming=false
+    agent -server -bootstrap-expect=3 -ui -client=0.0.0.0
+    -encrypt=${GOSSIP_KEY:?create the file .env as the top of compose.yaml shows}
     -retry-join=server1 -retry-join=server2 -retry-join=server3
 
 x-client: &client
   <<: *agent
   command: >-
-    agent -client=0.0.0.0 -hcl=encrypt_verify_incoming=false
+    agent -client=0.0.0.0 -encrypt=${GOSSIP_KEY}
     -retry-join=server1 -retry-join=server2 -retry-join=server3
 
 x-backend: &backend

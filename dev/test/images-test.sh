@@ -17,6 +17,7 @@ work=$(mktemp -d)
 # The test edits the example, so it runs a copy.
 mkdir "$work/deploy"
 cp -R deploy/compose "$work/deploy"
+echo "GOSSIP_KEY=$(head -c 32 /dev/urandom | base64)" >"$work/deploy/compose/.env"
 compose+=(--project-name "$name" --file "$work/deploy/compose/compose.yaml")
 server=(agent -server -bootstrap-expect=1 -bind=127.0.0.1)
 
