@@ -79,6 +79,7 @@ final class NodeStorage {
         writePidFile(config.process().pidFile(), closer);
         tokens = new AgentTokens(directory.path(), config.acl().tokens());
         keyring = Keyring.open(config.gossip().security(), directory.persistentFile(GossipFiles.KEYRING));
+        GossipFiles.recordAdmission(directory.path(), keyring.isOwnHostOnly());
         String configuredId = migration.nodeId(config.node().id()).orElse("");
         GossipMembership member = null;
         Database database;

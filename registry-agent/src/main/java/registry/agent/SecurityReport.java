@@ -64,7 +64,7 @@ final class SecurityReport {
         String name = port == Port.RPC ? "server RPC" : "gossip";
         if (keyring.isOwnHostOnly() && unauthenticated != Role.NONE) {
             log.info(
-                    "{} port admits unauthenticated peers only from this host, because there is no gossip key: port={}",
+                    "{} port admits unauthenticated peers only from this host, because encrypt is not set: port={}",
                     name,
                     number);
         } else if (isOpen && !InetAddress.ofLiteral(bindAddress).isLoopbackAddress()) {

@@ -12,12 +12,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.agent.gossip.seed.GossipFiles;
 import registry.cli.CommandLine.Result;
 import registry.common.net.IpAddresses;
+import registry.common.os.HostEnvironment;
 
-/** Tests that {@code validate} rejects an agent that needs other hosts but has no gossip key. */
+/** Tests that {@code validate} reports an agent that needs other hosts but has no gossip key. */
 class ValidateIsolationTest {
     private static final String KEY = "i0P+gFTkLPg0h53eNYjydg==";
+    private static final String NO_KEY = "this agent has no gossip key";
     private static final String REMOTE_JOIN = "retry_join = [\"203.0.113.1\"]";
 
     @TempDir
@@ -38,18 +41,24 @@ class ValidateIsolationTest {
                 Files.createDirectories(directory.resolve("data/serf")).resolve(name), text);
     }
 
-    /** Asserts that the configuration is valid if {@code cause} is empty, and otherwise rejected for that cause. */
+    /** Asserts that the configuration is valid, with a warning that names {@code cause} unless that is empty. */
     private void assertVerdict(String hcl, String cause) throws IOException {
         Result result = validate(hcl);
-        assertThat(result.code()).as(result.err()).isEqualTo(cause.isEmpty() ? 0 : 1);
-        if (!cause.isEmpty()) {
-            assertThat(result.err())
-                    .contains("this agent has no gossip key", cause, "Set encrypt", "encrypt_verify_incoming = false")
-                    .doesNotContain("SECRET");
-            assertThat(validate(hcl + " encrypt_verify_incoming = false").code())
-                    .isZero();
-            assertThat(validate(hcl + " encrypt = \"" + KEY + "\"").code()).isZero();
+        assertThat(result.code()).as(result.err()).isZero();
+        if (cause.isEmpty()) {
+            assertThat(result.err()).doesNotContain(NO_KEY);
+            return;
         }
+        assertThat(result.err())
+                .containsSubsequence(
+                        "-encrypt",
+                        "set encrypt to the same key on every node",
+                        NO_KEY,
+                        cause,
+                        "encrypt_verify_incoming = false on every node")
+                .doesNotContain("SECRET");
+        assertVerdict(hcl + " encrypt_verify_incoming = false", "");
+        assertVerdict(hcl + " encrypt = \"" + KEY + "\"", "");
     }
 
     @ParameterizedTest
@@ -57,6 +66,8 @@ class ValidateIsolationTest {
             ''                                                        | ''
             retry_join = ["127.0.0.2", "[::1]:1", "LocalHost:1"]      | ''
             retry_join = ["0.0.0.0", ":8311"]                         | ''
+            retry_join = ["N1", "n1:8301"]                            | ''
+            retry_join = ["n1", "n2"]                                 | "n2" in retry_join
             retry_join_wan = ["localhost"]                            | ''
             retry_join = ["127.0.0.2", "203.0.113.1"]                 | "203.0.113.1" in retry_join
             start_join = ["[2001:db8::1]:8301"]                       | in start_join
@@ -68,7 +79,7 @@ class ValidateIsolationTest {
             advertise_addr = "203.0.113.1" retry_join = ["203.0.113.1"]      | ''
             advertise_addr = "203.0.113.1" retry_join = ["203.0.113.1:8311"] | in retry_join
             """)
-    void rejectsJoinEntryThatMayBeOnAnotherHost(String hcl, String cause) throws IOException {
+    void reportsJoinEntryThatMayBeOnAnotherHost(String hcl, String cause) throws IOException {
         assertVerdict(hcl, cause);
         assertThat(directory.resolve("data")).doesNotExist();
     }
@@ -82,6 +93,26 @@ class ValidateIsolationTest {
         for (InetAddress address : addresses) {
             assertVerdict("retry_join = [\"%s\"]".formatted(IpAddresses.withPort(address.getHostAddress(), 1)), "");
         }
+    }
+
+    @Test
+    void acceptsNameOfThisHost() throws IOException {
+        assertVerdict("retry_join = [\"%s\"]".formatted(HostEnvironment.hostName()), "");
+    }
+
+    @Test
+    void acceptsFormerAddressOfThisHostOnlyIfNoOtherHostWasAdmitted() throws IOException {
+        Path data = directory.resolve("data");
+        GossipFiles.recordAdmission(data, /* isOwnHostOnly= */ true);
+        writeGossipFile("local.snapshot", "alive: n2 203.0.113.2:8301\n");
+        assertVerdict("", "lists a member at 203.0.113.2:8301");
+
+        writeGossipFile("members.json", "{\"Members\": {\"203.0.113.1:9301\": \"id\"}}");
+        assertVerdict("", "");
+        assertVerdict(REMOTE_JOIN, "in retry_join");
+
+        GossipFiles.recordAdmission(data, /* isOwnHostOnly= */ false);
+        assertVerdict("", "lists a member at 203.0.113.1:9301");
     }
 
     @Test

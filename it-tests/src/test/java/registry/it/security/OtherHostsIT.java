@@ -71,7 +71,9 @@ final class OtherHostsIT {
 
             agent.reconfigure(SETTING, true);
             String cause = "its data directory lists a member at " + client.address();
-            assertThat(server.cli("validate", "-pid=" + agent.pid()).err()).contains(cause);
+            Launcher.Result validation = server.cli("validate", "-pid=" + agent.pid());
+            assertThat(validation.exit()).isOne();
+            assertThat(validation.err()).contains(cause);
             server.kill();
             server.spawn();
             assertThat(agent.awaitExit(WAIT_TIMEOUT)).isOne();

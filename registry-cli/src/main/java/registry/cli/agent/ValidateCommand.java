@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
 import registry.agent.gossip.seed.IsolationCheck;
@@ -56,7 +57,10 @@ public final class ValidateCommand {
         var warnings = new ArrayList<>(result.warnings());
         if (result.config() != null) {
             Path workingDirectory = hasPid ? Path.of("/proc", flags.get("pid"), "cwd") : Path.of("");
-            new IsolationCheck(result.config(), workingDirectory).run(errors::add, warnings::add);
+            Consumer<String> lacksKey = hasPid
+                    ? errors::add
+                    : error -> warnings.add("Unless it gets a key from -encrypt, the agent will not start: " + error);
+            new IsolationCheck(result.config(), workingDirectory).run(lacksKey, warnings::add);
         }
         boolean isValid = errors.isEmpty();
         if (flags.isJson()) {

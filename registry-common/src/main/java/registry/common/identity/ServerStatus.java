@@ -9,6 +9,7 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import registry.api.duration.GoDuration;
+import registry.common.encryption.OtherHostRejectedException;
 import registry.common.identity.ClusterNotes.Server;
 
 /**
@@ -42,7 +43,8 @@ public record ServerStatus(
     public static final String CONNECTION_ADVICE =
             "Check that the servers have finished starting and are listed in retry_join, "
                     + "that all agents have the same gossip key, datacenter and TLS settings, "
-                    + "and that ports 8300 and 8301 are open";
+                    + "and that ports 8300 and 8301 are open. If the agents have no key, "
+                    + OtherHostRejectedException.withRemedies("an agent without one admits only its own host");
 
     public static final String ACL_DISABLED = "disabled";
 

@@ -10,18 +10,51 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
 import registry.api.json.Json;
+import registry.common.os.DurableFiles;
 
 /** The gossip files in a data directory, by their relative paths. */
 public final class GossipFiles {
+    private static final Logger log = LoggerFactory.getLogger(GossipFiles.class);
+
     public static final String KEYRING = "serf/local.keyring";
     public static final String MEMBERS = "serf/members.json";
+
+    /**
+     * An empty file that exists while {@link #MEMBERS} lists only members on this host. Their addresses do not show
+     * that after the host's address has changed.
+     */
+    private static final String OWN_HOST_MARKER = "serf/own-host-only";
 
     /** Consul's log of member changes, as {@code serf/snapshot.go} in hashicorp/serf writes it. */
     private static final String CONSUL_MEMBERS = "serf/local.snapshot";
 
     private GossipFiles() {}
+
+    /**
+     * Records whether the starting agent admits only its own host. Call this after {@link IsolationCheck#enforce}, and
+     * before gossip starts.
+     */
+    public static void recordAdmission(Path dataDir, boolean isOwnHostOnly) {
+        Path marker = dataDir.resolve(OWN_HOST_MARKER);
+        try {
+            if (!isOwnHostOnly) {
+                Files.deleteIfExists(marker);
+            } else if (Files.notExists(marker)) {
+                DurableFiles.replace(marker, new byte[0]);
+            }
+        } catch (IOException e) {
+            log.warn("failed to record which hosts are admitted: file={} error=\"{}\"", marker, DurableFiles.reason(e));
+        }
+    }
+
+    /** Returns whether the last known members were saved by an agent that admitted only its own host. */
+    static boolean listsOnlyOwnHost(Path dataDir) {
+        return Files.exists(dataDir.resolve(OWN_HOST_MARKER)) && Files.exists(dataDir.resolve(MEMBERS));
+    }
 
     /**
      * Returns the addresses of the last known members. They come from Consul's file if registry has not yet run in the

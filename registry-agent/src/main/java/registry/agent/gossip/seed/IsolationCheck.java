@@ -17,6 +17,7 @@ import registry.common.encryption.OtherHostRejectedException;
 import registry.common.net.HostPort;
 import registry.common.net.IpAddresses;
 import registry.common.os.DurableFiles;
+import registry.common.os.HostEnvironment;
 
 /**
  * Detects an agent that would run cut off from its cluster, because it needs other hosts but
@@ -63,11 +64,11 @@ public final class IsolationCheck {
         try {
             Path keyring = dataDir == null ? null : dataDir.resolve(GossipFiles.KEYRING);
             if (Keyring.wouldBeOwnHostOnly(config.gossip().security(), keyring)) {
-                // The packages' restart-service script recognizes this error by its first words.
                 needForOtherHosts()
-                        .ifPresent(need -> errors.accept(
-                                "this agent has no gossip key, so it admits only agents on its own host, but %s. %s"
-                                        .formatted(need, OtherHostRejectedException.REMEDIES)));
+                        .map(need ->
+                                "this agent has no gossip key, so it admits only agents on its own host, but " + need)
+                        .map(OtherHostRejectedException::withRemedies)
+                        .ifPresent(errors);
             }
         } catch (IOException e) {
             unchecked.accept("encrypt is not set, and this command cannot tell whether the agent needs a gossip key: "
@@ -84,7 +85,7 @@ public final class IsolationCheck {
             entry = remoteEntry(
                     "retry_join_wan", config.wan().servers(), config.wan().autoJoin());
         }
-        if (entry.isPresent() || dataDir == null) {
+        if (entry.isPresent() || dataDir == null || GossipFiles.listsOnlyOwnHost(dataDir)) {
             return entry;
         }
         return remote(GossipFiles.memberAddresses(dataDir, config))
@@ -95,7 +96,7 @@ public final class IsolationCheck {
     private Optional<String> remoteEntry(String key, List<String> addresses, List<AutoJoinEntry> autoJoin) {
         return Stream.concat(remote(addresses), autoJoin.stream().map(AutoJoinEntry::name))
                 .findFirst()
-                .map(entry -> "\"%s\" in %s is neither localhost nor an IP address of this host".formatted(entry, key));
+                .map(entry -> "\"%s\" in %s is not this host's name or IP address".formatted(entry, key));
     }
 
     private Stream<String> remote(Collection<String> addresses) {
@@ -110,7 +111,11 @@ public final class IsolationCheck {
             return false;
         }
         if (!IpAddresses.isIp(target.host())) {
-            return target.host().equalsIgnoreCase("localhost");
+            return Stream.of(
+                            "localhost",
+                            HostEnvironment.hostName(),
+                            config.node().name())
+                    .anyMatch(target.host()::equalsIgnoreCase);
         }
         InetAddress ip = InetAddress.ofLiteral(target.host());
         // Behind NAT, no interface has the advertised address, and its other ports may lead to other hosts.
