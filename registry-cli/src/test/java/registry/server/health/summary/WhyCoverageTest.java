@@ -231,7 +231,8 @@ class WhyCoverageTest {
         others.addAll(ClusterFindings.of(foreign, statuses, caller, now));
         HeapProblem.of(new Pressure(heaps, false), caller).ifPresent(others::add);
         var servers = new Servers(unavailable.size() < 2, 3, unavailable, new TreeSet<>());
-        var observed = new Observations(now, servers, Set.of(), _ -> now, _ -> true, FailureTimeouts.DEFAULT);
+        var observed = new Observations(
+                now, servers, Set.of(), _ -> now, _ -> true, FailureTimeouts.DEFAULT, new FlapWindow().entries(now, 0));
         return new HealthEvaluator(state, observed, service)
                 .evaluate(others, RejectedRegistrations.of(members, state, caller));
     }

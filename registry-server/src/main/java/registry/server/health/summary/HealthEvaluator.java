@@ -75,7 +75,7 @@ final class HealthEvaluator {
         this.observed = observed;
         this.servers = observed.servers();
         this.requestedService = requestedService;
-        this.history = new HistoryIndex(state, observed.now());
+        this.history = new HistoryIndex(state, observed.isInFlapWindow());
         this.checks = new CheckEvaluator(state, history);
         this.balancers = new LoadBalancers(state, history, observed);
         this.serviceEvaluator = new ServiceEvaluator(state, history, balancers, observed.now());

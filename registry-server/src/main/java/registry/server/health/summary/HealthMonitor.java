@@ -68,12 +68,15 @@ final class HealthMonitor implements AutoCloseable {
         if (!consensus.isReadyLeader()) {
             summarizer.reset();
             recorder.reset();
-        } else if (unchangedPolls < EVALUATIONS_PER_CHANGE
-                || unchangedPolls % IDLE_INTERVAL_POLLS == 0
-                || recorder.hasPending()) {
+        } else {
+            summarizer.advanceFlapWindow();
             // Evaluate less often while the state is unchanged. New problems can then come only
             // from outside the state, for example from gossip or from the passage of time.
-            evaluate(state);
+            if (unchangedPolls < EVALUATIONS_PER_CHANGE
+                    || unchangedPolls % IDLE_INTERVAL_POLLS == 0
+                    || recorder.hasPending()) {
+                evaluate(state);
+            }
         }
         if (consensus.leaderId().isEmpty()) {
             logger.logNoLeader(voters.servers(), nowNanos);

@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import registry.api.CheckStatus;
 import registry.api.HealthChange;
@@ -19,10 +20,8 @@ import registry.server.state.State;
 
 /** The entries of the health history that the summary needs, collected in one pass. */
 final class HistoryIndex {
-    /** A check with more status changes than this within {@link #FLAP_WINDOW} is flapping. */
+    /** A check with more status changes than this within the {@link FlapWindow} is flapping. */
     private static final int MAX_STABLE_CHANGES = 4;
-
-    private static final Duration FLAP_WINDOW = Duration.ofMinutes(1);
 
     private final Map<String, List<HealthChange>> flappingChanges = new HashMap<>();
     private final List<HealthChange> elections = new ArrayList<>();
@@ -39,15 +38,14 @@ final class HistoryIndex {
     private final Map<String, Instant> serviceChangeTimes = new HashMap<>();
     private final Map<String, Instant> nodeChangeTimes = new HashMap<>();
 
-    HistoryIndex(State state, Instant now) {
-        Instant flapStart = now.minus(FLAP_WINDOW);
+    HistoryIndex(State state, Predicate<HealthChange> isInFlapWindow) {
         for (HealthChange change :
                 state.table(HealthHistoryTable.CHANGES).rows().values()) {
             switch (change.checkId()) {
                 case HealthChange.INSTANCE -> addRegistration(change);
                 case HealthChange.SERVICE_STATE -> addState(change);
                 case HealthChange.LEADER_ELECTION -> elections.add(change);
-                default -> addCheckChange(change, flapStart);
+                default -> addCheckChange(change, isInFlapWindow);
             }
             if (!change.checkId().equals(HealthChange.SERVICE_STATE)
                     && !change.from().isEmpty()
@@ -56,6 +54,14 @@ final class HistoryIndex {
             }
         }
         flappingChanges.values().removeIf(each -> each.size() <= MAX_STABLE_CHANGES);
+    }
+
+    /**
+     * Returns whether an entry's timestamp is less than {@code maxAge} away from now. The timestamp may come from a
+     * clock that is slightly ahead. One that is far ahead must not keep the entry recent until that time.
+     */
+    static boolean isWithin(HealthChange change, Duration maxAge, Instant now) {
+        return change.time().isAfter(now.minus(maxAge)) && change.time().isBefore(now.plus(maxAge));
     }
 
     private void addRegistration(HealthChange change) {
@@ -78,7 +84,7 @@ final class HistoryIndex {
         }
     }
 
-    private void addCheckChange(HealthChange change, Instant flapStart) {
+    private void addCheckChange(HealthChange change, Predicate<HealthChange> isInFlapWindow) {
         if (change.serviceId().isEmpty()) {
             nodeChangeTimes.put(Keys.fold(change.node()), change.time());
         } else {
@@ -89,7 +95,7 @@ final class HistoryIndex {
         }
         // Registrations and deregistrations are not counted, so that replacing a host or restoring
         // a snapshot does not look like flapping.
-        if (change.time().isAfter(flapStart)
+        if (isInFlapWindow.test(change)
                 && !change.from().isEmpty()
                 && !change.to().isEmpty()) {
             flappingChanges

@@ -5,6 +5,7 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import registry.api.HealthChange;
 import registry.api.HealthCheck;
 import registry.common.identity.FailureTimeouts;
 
@@ -23,7 +24,8 @@ record Observations(
         Set<String> unreachableHosts,
         Function<String, Instant> lastRenewal,
         Predicate<String> mayReportAbsence,
-        FailureTimeouts timeouts) {
+        FailureTimeouts timeouts,
+        Predicate<HealthChange> isInFlapWindow) {
     /** Estimates when a failed node became unreachable. */
     @Nullable
     Instant unreachableSince(HealthCheck serfHealth) {

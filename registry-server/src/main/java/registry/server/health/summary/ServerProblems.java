@@ -99,7 +99,7 @@ final class ServerProblems {
     /** @param elections the recorded elections, oldest first */
     static Optional<Problem> repeatedElections(List<HealthChange> elections, Instant now) {
         List<HealthChange> recent = elections.stream()
-                .filter(each -> each.time().isAfter(now.minus(ELECTION_WINDOW)))
+                .filter(each -> HistoryIndex.isWithin(each, ELECTION_WINDOW, now))
                 .toList();
         if (recent.size() <= MAX_ELECTIONS) {
             return Optional.empty();

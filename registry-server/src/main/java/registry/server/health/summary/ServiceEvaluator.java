@@ -498,7 +498,7 @@ final class ServiceEvaluator {
     }
 
     private boolean isWithin(@Nullable HealthChange change, Duration maxAge) {
-        return change != null && change.time().isAfter(now.minus(maxAge));
+        return change != null && HistoryIndex.isWithin(change, maxAge, now);
     }
 
     private @Nullable Instant recordedSince(String service, HealthSummary.State health) {

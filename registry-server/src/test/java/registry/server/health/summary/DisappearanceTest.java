@@ -190,6 +190,18 @@ class DisappearanceTest {
     }
 
     @Test
+    void disappearanceFromClockThatWasAheadIsReportedOnlyIfItsTimeIsPlausible() {
+        register("a", "db", "passing");
+        removeNode("a");
+        record();
+
+        elapsed = Duration.ofMinutes(-1);
+        assertThat(problems()).containsExactly("node_left down [db]");
+        elapsed = Duration.ofDays(-365);
+        assertThat(problems()).isEmpty();
+    }
+
+    @Test
     void reportsStoppedRegistryHaproxyWhoseClockIsAhead() {
         register("a", "web", "passing");
         elapsed = Duration.ofHours(1);
@@ -493,7 +505,14 @@ class DisappearanceTest {
         var servers = new Servers(true, 1, new TreeMap<>(), new TreeSet<>());
         return new HealthEvaluator(
                 test.state(),
-                new Observations(now(), servers, unreachableHosts, _ -> now().minus(renewalAge), _ -> true, timeouts),
+                new Observations(
+                        now(),
+                        servers,
+                        unreachableHosts,
+                        _ -> now().minus(renewalAge),
+                        _ -> true,
+                        timeouts,
+                        new FlapWindow().entries(now(), 0)),
                 "");
     }
 

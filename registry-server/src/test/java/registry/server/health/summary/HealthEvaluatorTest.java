@@ -358,7 +358,8 @@ class HealthEvaluatorTest {
 
     private static HealthEvaluator evaluator(State state, Servers servers) {
         Instant now = Instant.now();
-        var observed = new Observations(now, servers, Set.of(), _ -> now, _ -> true, FailureTimeouts.DEFAULT);
+        var observed = new Observations(
+                now, servers, Set.of(), _ -> now, _ -> true, FailureTimeouts.DEFAULT, new FlapWindow().entries(now, 0));
         return new HealthEvaluator(state, observed, "");
     }
 

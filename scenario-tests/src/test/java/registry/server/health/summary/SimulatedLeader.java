@@ -120,7 +120,14 @@ public final class SimulatedLeader implements Proposer, Inventory {
         var servers = new Servers(hasLeader, 3, unavailable, new TreeSet<>());
         return new HealthEvaluator(
                 state,
-                new Observations(now, servers, failedNodes, _ -> now, _ -> true, FailureTimeouts.DEFAULT),
+                new Observations(
+                        now,
+                        servers,
+                        failedNodes,
+                        _ -> now,
+                        _ -> true,
+                        FailureTimeouts.DEFAULT,
+                        new FlapWindow().entries(now, 0)),
                 service);
     }
 }
