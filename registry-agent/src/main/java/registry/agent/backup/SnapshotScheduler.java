@@ -159,7 +159,7 @@ public final class SnapshotScheduler implements Metrics.Gauges, AutoCloseable {
             return false;
         }
         // A file does not show whether the command has uploaded it.
-        Instant newest = store.hasCommand() ? null : store.newest(cluster).orElse(null);
+        Instant newest = store.hasCommand() ? null : store.newest(cluster, now).orElse(null);
         if (newest != null && (last == null || newest.isAfter(last))) {
             // The directory has a newer snapshot than this scheduler knows of. That snapshot was
             // saved before this process started, or by another process that shares the directory.

@@ -33,6 +33,7 @@ import registry.common.os.DurableFiles;
 import registry.common.os.OutputTail;
 import registry.common.os.PrivateFiles;
 import registry.common.os.Subprocesses;
+import registry.common.util.FileTimes;
 import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.SnapshotArchive;
 
@@ -56,6 +57,9 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     /** The time without modification after which a partial file is assumed to belong to a process that has exited. */
     private static final Duration ABANDONED_FILE_AGE = Duration.ofHours(1);
 
+    /** How far a snapshot's time may be ahead of the clock for the snapshot to count as the newest. */
+    private static final Duration MAX_CLOCK_SKEW = Duration.ofMinutes(1);
+
     private static final Duration MIN_COMMAND_TIMEOUT = Duration.ofMinutes(1);
     private static final int MAX_OUTPUT_BYTES = 1000;
 
@@ -69,7 +73,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
      * A completed snapshot.
      *
      * @param id the creation time in nanoseconds since the epoch. If necessary, the value is increased so that it
-     *     exceeds the ID of the cluster's earlier snapshots in the directory.
+     *     exceeds the ID of the cluster's {@linkplain #newest newest} snapshot.
      * @param index the Raft index of the state in the snapshot
      */
     public record Saved(long id, long index, long bytes) {}
@@ -95,25 +99,28 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         return !config.command().isEmpty();
     }
 
-    /** Returns the time at which a cluster's newest snapshot was saved, if it has one. */
-    public Optional<Instant> newest(String clusterId) throws IOException {
-        return listSnapshots(clusterId).stream().findFirst().map(SnapshotFile::time);
+    /** Returns the time at which a cluster's newest snapshot was saved. Ignores snapshots with a future time. */
+    Optional<Instant> newest(String clusterId, Instant now) throws IOException {
+        return listSnapshots(clusterId, now).stream()
+                .findFirst()
+                .map(SnapshotFile::time)
+                .filter(time -> !time.isAfter(now.plus(MAX_CLOCK_SKEW)));
     }
 
     /** Returns a cluster's newest snapshot, or that of any cluster if {@code clusterId} is empty. */
-    public Optional<Path> newestFile(Optional<String> clusterId) throws IOException {
-        List<SnapshotFile> files = clusterId.isEmpty() ? listSnapshots() : listSnapshots(clusterId.get());
+    public Optional<Path> newestFile(Optional<String> clusterId, Instant now) throws IOException {
+        List<SnapshotFile> files = clusterId.isEmpty() ? listSnapshots(now) : listSnapshots(clusterId.get(), now);
         return files.stream().findFirst().map(SnapshotFile::file);
     }
 
-    private List<SnapshotFile> listSnapshots(String clusterId) throws IOException {
-        return listSnapshots().stream()
+    private List<SnapshotFile> listSnapshots(String clusterId, Instant now) throws IOException {
+        return listSnapshots(now).stream()
                 .filter(each -> each.clusterId.equals(clusterId))
                 .toList();
     }
 
     /** Lists the snapshots of all clusters, newest first. */
-    private List<SnapshotFile> listSnapshots() throws IOException {
+    private List<SnapshotFile> listSnapshots(Instant now) throws IOException {
         List<SnapshotFile> all = new ArrayList<>();
         if (!Files.isDirectory(directory)) {
             return all;
@@ -126,7 +133,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
                 }
             }
         }
-        all.sort(Comparator.comparingLong(SnapshotFile::id).reversed());
+        all.sort(Comparator.comparing(SnapshotFile::time, FileTimes.newestFirst(now.plus(MAX_CLOCK_SKEW))));
         return all;
     }
 
@@ -147,7 +154,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         try {
             write(source, partial);
             info = verify(partial);
-            newest = newest(info.clusterId());
+            newest = newest(info.clusterId(), now);
             Instant created =
                     newest.map(time -> time.plusNanos(1)).filter(now::isBefore).orElse(now);
             long id = ChronoUnit.NANOS.between(Instant.EPOCH, created);
@@ -171,7 +178,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
                 Files.deleteIfExists(file);
             }
         }
-        prune(info.clusterId(), now);
+        prune(info.clusterId(), Instant.ofEpochSecond(0, saved.id()));
         return saved;
     }
 
@@ -234,7 +241,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
     }
 
     private void prune(String clusterId, Instant now) throws IOException {
-        var files = new ArrayList<>(listSnapshots(clusterId));
+        var files = new ArrayList<>(listSnapshots(clusterId, now));
         // With a command, every start saves a snapshot. Make room by deleting the previous one if that leaves a gap of
         // less than an interval, or a crash loop would push all older snapshots out of retention.
         if (hasCommand()

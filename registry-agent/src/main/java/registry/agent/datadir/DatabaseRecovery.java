@@ -3,6 +3,7 @@ package registry.agent.datadir;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -104,7 +105,7 @@ public final class DatabaseRecovery {
         SnapshotFile.newest(dataDir).ifPresent(snapshots::add);
         if (config.snapshotAgent() != null) {
             new SnapshotStore(config.snapshotAgent(), dataDir)
-                    .newestFile(clusterId)
+                    .newestFile(clusterId, Instant.now())
                     .ifPresent(snapshots::add);
         }
         return "To start with an empty database, run \"mv %s %s\" and start the agent. "

@@ -7,6 +7,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -17,6 +18,7 @@ import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig.LogFile;
 import registry.common.os.DurableFiles;
 import registry.common.task.Clock;
+import registry.common.util.FileTimes;
 
 /**
  * A log file that is rotated by size and age. On rotation, {@code consul.log} is renamed to
@@ -27,6 +29,9 @@ import registry.common.task.Clock;
 final class RotatingFile extends OutputStream {
     private static final Logger log = LoggerFactory.getLogger(RotatingFile.class);
 
+    /** How far the time in a rotated file's name may be ahead of the clock. */
+    private static final Duration MAX_NAME_LEAD = Duration.ofSeconds(1);
+
     private final Path file;
     private final LogFile config;
     private final Clock clock;
@@ -35,7 +40,7 @@ final class RotatingFile extends OutputStream {
     private FileOutputStream out;
     private long length;
     private Instant created;
-    private long renamedAt;
+    private Instant renamedAt = Instant.EPOCH;
     private volatile boolean reopenRequested;
 
     /**
@@ -90,7 +95,9 @@ final class RotatingFile extends OutputStream {
     @Override
     public void write(byte[] line, int offset, int count) throws IOException {
         boolean isFull = config.rotateBytes() > 0 && length >= config.rotateBytes();
-        if (isFull || !clock.now().isBefore(created.plus(config.rotateDuration()))) {
+        // The age is negative if the clock has been set back.
+        Duration age = Duration.between(created, clock.now());
+        if (isFull || age.abs().compareTo(config.rotateDuration()) >= 0) {
             rotate();
         }
         if (reopenRequested) {
@@ -130,12 +137,15 @@ final class RotatingFile extends OutputStream {
         // Reset the size and age first, so that they are also reset if the rotation fails.
         // Otherwise logging the failure would trigger another rotation.
         resetCounters();
+        // Keep the names distinct and in order, unless that would carry a wrong time forward.
+        boolean isSlightlyBehind =
+                !created.isAfter(renamedAt) && created.plus(MAX_NAME_LEAD).isAfter(renamedAt);
+        renamedAt = isSlightlyBehind ? renamedAt.plusNanos(1) : created;
         try {
             if (config.rotateMaxFiles() < 0) {
                 Files.deleteIfExists(file);
             } else {
-                renamedAt = Math.max(renamedAt + 1, nanos(clock.now()));
-                Files.move(file, file.resolveSibling(stem + "-" + renamedAt + extension));
+                Files.move(file, file.resolveSibling(stem + "-" + nanos(renamedAt) + extension));
             }
             if (config.rotateMaxFiles() != 0) {
                 deleteOldest(Math.max(0, config.rotateMaxFiles()));
@@ -149,13 +159,19 @@ final class RotatingFile extends OutputStream {
         return time.getEpochSecond() * 1_000_000_000 + time.getNano();
     }
 
+    private Instant rotationTime(Path rotated) {
+        String name = String.valueOf(rotated.getFileName());
+        return Instant.ofEpochSecond(
+                0, Long.parseLong(name, stem.length() + 1, name.length() - extension.length(), 10));
+    }
+
     private void deleteOldest(int keep) throws IOException {
-        Pattern rotatedName = Pattern.compile(Pattern.quote(stem) + "-\\d{19}" + Pattern.quote(extension));
+        Pattern rotatedName = Pattern.compile(Pattern.quote(stem) + "-[0-8]\\d{18}" + Pattern.quote(extension));
         List<Path> old;
         try (Stream<Path> all = Files.list(file.resolveSibling(""))) {
             old = all.filter(path ->
                             rotatedName.matcher(path.getFileName().toString()).matches())
-                    .sorted(Comparator.reverseOrder())
+                    .sorted(Comparator.comparing(this::rotationTime, FileTimes.newestFirst(renamedAt)))
                     .skip(keep)
                     .toList();
         }

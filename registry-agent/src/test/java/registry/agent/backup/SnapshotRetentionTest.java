@@ -31,7 +31,7 @@ import registry.server.state.State;
 /**
  * Tests retention with servers that share a directory. The servers restart, fail to save, change clusters and have
  * wrong clocks, in random order. After every step, the directory must hold exactly the last {@code retain} snapshots of
- * every cluster that has ever existed.
+ * every cluster that has ever existed. Once a clock is wrong, it must hold as many, and among them the one just saved.
  */
 class SnapshotRetentionTest {
     private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
@@ -104,7 +104,11 @@ class SnapshotRetentionTest {
                 case 2 -> server.clusterId = "first-" + step;
                 case 3 -> server.clusterId = servers.get(random.nextInt(servers.size())).clusterId;
                 case 4 -> server.clusterId = "";
-                case 5 -> server.clock.setNow(START.plus(Duration.ofDays(random.nextInt(-9, 9))));
+                case 5 -> {
+                    if (step > STEPS / 2) {
+                        server.clock.setNow(START.plus(Duration.ofDays(random.nextInt(-9, 9))));
+                    }
+                }
                 default ->
                     servers.forEach(each -> each.clock.setNow(each.clock.now().plus(INTERVAL)));
             }
@@ -112,7 +116,15 @@ class SnapshotRetentionTest {
 
             boolean hasAttempted = !(server.scheduler.saveIfDue() instanceof NotDue);
 
-            assertThat(stored()).as("seed %d, step %d", seed, step).isEqualTo(expected);
+            Map<String, List<Long>> stored = stored();
+            String where = "seed %d, step %d".formatted(seed, step);
+            if (step <= STEPS / 2) {
+                assertThat(stored).as(where).isEqualTo(expected);
+            }
+            expected.forEach((cluster, kept) -> assertThat(stored.get(cluster))
+                    .as(where)
+                    .hasSameSizeAs(kept)
+                    .contains(kept.getLast()));
             if (server.clusterId.isEmpty()) {
                 assertThat(hasAttempted).as("a server without a cluster saves").isFalse();
             }
@@ -120,6 +132,29 @@ class SnapshotRetentionTest {
         assertThat(expected).hasSizeGreaterThan(1);
         assertThat(serialNumber)
                 .isGreaterThan(expected.values().stream().mapToLong(List::size).sum());
+    }
+
+    @Test
+    void snapshotsHaveTheirOwnTimeAfterClockWasAhead() throws Exception {
+        retain = 3;
+        var server = new Server();
+        var store = new SnapshotStore(new SnapshotAgentConfig(INTERVAL, retain, dir, ""), dir);
+        server.scheduler.saveIfDue();
+        server.clock.setNow(START.plus(Duration.ofDays(365)));
+        server.scheduler.saveIfDue();
+
+        for (int i = 1; i <= 2; i++) {
+            Instant now = START.plus(INTERVAL.multipliedBy(i));
+            server.clock.setNow(now);
+            server.scheduler.saveIfDue();
+
+            assertThat(store.newestFile(Optional.empty(), now).orElseThrow())
+                    .hasFileName("consul-" + now.getEpochSecond() + "000000000-first.snap");
+            assertThat(server.newScheduler().saveIfDue()).isInstanceOf(NotDue.class);
+        }
+        assertThat(stored().get("first"))
+                .as("the misdated snapshot is deleted first")
+                .containsExactly(1L, 3L, 4L);
     }
 
     @Test
@@ -146,11 +181,13 @@ class SnapshotRetentionTest {
         server.scheduler.saveIfDue();
         var store = new SnapshotStore(new SnapshotAgentConfig(INTERVAL, retain, dir, ""), dir);
 
-        assertThat(store.newestFile(Optional.of("first")).orElseThrow())
+        assertThat(store.newestFile(Optional.of("first"), server.clock.now()).orElseThrow())
                 .asString()
                 .endsWith("-first.snap");
-        assertThat(store.newestFile(Optional.of("third"))).isEmpty();
-        assertThat(store.newestFile(Optional.empty())).isPresent().isEqualTo(store.newestFile(Optional.of("second")));
+        assertThat(store.newestFile(Optional.of("third"), server.clock.now())).isEmpty();
+        assertThat(store.newestFile(Optional.empty(), server.clock.now()))
+                .isPresent()
+                .isEqualTo(store.newestFile(Optional.of("second"), server.clock.now()));
     }
 
     /** Reads the serial numbers from the archives, in the order of their file names. */
