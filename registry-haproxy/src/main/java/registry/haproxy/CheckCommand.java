@@ -1,6 +1,7 @@
 package registry.haproxy;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -10,7 +11,9 @@ import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.ConfigSchema;
 import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ControllerConfig.Installation;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.config.Distribution;
 import registry.haproxy.config.PublishRule;
 import registry.haproxy.reconcile.PublishedServices;
 import registry.haproxy.render.ConfigFile;
@@ -52,7 +55,7 @@ final class CheckCommand {
                         "%s: warning: services.%s: no frontend sends traffic to this service; "
                                 + "set bind, add a route, or select it with use_backend%n",
                         file, service.key()));
-        if (config.haproxy().installation().masterSocket() == null
+        if (!hasMasterSocket(config.haproxy().installation())
                 && config.services().stream().anyMatch(each -> each.balancing().singleWriter())) {
             System.err.printf(
                     "%s: warning: without a master socket, single_writer cannot close "
@@ -73,6 +76,11 @@ final class CheckCommand {
             System.err.println(file + ": " + warning + message);
             return isInvalidFilter ? ExitCode.USAGE : 0;
         }
+    }
+
+    private static boolean hasMasterSocket(Installation installation) {
+        Path socket = Distribution.masterSocket(installation);
+        return installation.masterSocket() != null || (socket != null && Files.exists(socket));
     }
 
     /** Returns whether no generated or user-written line can select the service's backend. */

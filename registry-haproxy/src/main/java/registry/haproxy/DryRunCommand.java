@@ -6,6 +6,7 @@ import java.util.List;
 import registry.common.cli.Flags;
 import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.Distribution;
 import registry.haproxy.reconcile.Plan;
 import registry.haproxy.reconcile.PublishedServices;
 import registry.haproxy.runtime.RuntimeApi;
@@ -23,7 +24,7 @@ final class DryRunCommand {
         Path socket = config.haproxy().installation().socket();
         Worker worker;
         try (RuntimeApi.Session session = WorkerApi.of(
-                        socket, config.haproxy().installation().masterSocket())
+                        socket, Distribution.masterSocket(config.haproxy().installation()))
                 .connect()) {
             worker = Worker.read(session, config);
         } catch (IOException e) {

@@ -1,6 +1,7 @@
 package registry.haproxy;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.io.Closeable;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.net.InetSocketAddress;
@@ -23,6 +24,8 @@ import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
+import registry.haproxy.config.ControllerConfig.Installation;
+import registry.haproxy.config.Distribution;
 import registry.haproxy.reconcile.Reconciler;
 import registry.haproxy.reconcile.ServiceListWatch;
 import registry.haproxy.reload.HaproxyProbe;
@@ -47,6 +50,7 @@ final class HaproxyController implements AutoCloseable {
 
     private final ControllerConfig startupConfig;
     private final FileChannel lockFile;
+    private final Closeable configLock;
     private final Reconciler reconciler;
     private final CatalogWatches catalogWatches;
 
@@ -64,8 +68,8 @@ final class HaproxyController implements AutoCloseable {
      *
      * @param supervise whether the controller starts and stops HAProxy
      * @param haproxyOutput the destination for the output of a supervised HAProxy
-     * @throws IOException if the data directory is unusable or locked by another controller, or the metrics address
-     *     cannot be bound
+     * @throws IOException if the data directory is unusable, another controller uses it or {@code haproxy.cfg}, or the
+     *     metrics address cannot be bound
      */
     HaproxyController(ControllerConfig config, boolean supervise, Redirect haproxyOutput) throws IOException {
         SocketPaths.validateGenerated(config);
@@ -77,8 +81,14 @@ final class HaproxyController implements AutoCloseable {
         Path dataDir = config.dataDir();
         Files.createDirectories(dataDir);
         lockFile = lock(dataDir);
-        EditVerdict.delete(dataDir);
         HaproxyConfig haproxy = config.haproxy();
+        try {
+            configLock = ConfigLock.acquire(haproxy.installation().config());
+        } catch (IOException e) {
+            lockFile.close();
+            throw e;
+        }
+        EditVerdict.delete(dataDir);
         process = supervise && masterSocket != null
                 ? new HaproxyProcess(haproxy, masterSocket, haproxyOutput, Clock.SYSTEM)
                 : null;
@@ -103,8 +113,10 @@ final class HaproxyController implements AutoCloseable {
     }
 
     private static @Nullable Path masterSocket(ControllerConfig config, boolean supervise) {
-        Path configured = config.haproxy().installation().masterSocket();
-        return configured == null && supervise ? config.dataDir().resolve("haproxy-master.sock") : configured;
+        Installation installation = config.haproxy().installation();
+        return installation.masterSocket() == null && supervise
+                ? config.dataDir().resolve("haproxy-master.sock")
+                : Distribution.masterSocket(installation);
     }
 
     /** Locks the data directory, because two controllers would undo each other's changes. */
@@ -236,6 +248,7 @@ final class HaproxyController implements AutoCloseable {
             statusServer.close();
         }
         catalogWatches.close();
+        configLock.close();
         lockFile.close();
     }
 }

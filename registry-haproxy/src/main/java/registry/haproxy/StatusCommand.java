@@ -11,6 +11,7 @@ import registry.api.HaproxyReport.ServerState;
 import registry.common.cli.Flags;
 import registry.common.os.DurableFiles;
 import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.Distribution;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.Worker;
 import registry.haproxy.runtime.WorkerApi;
@@ -38,7 +39,7 @@ final class StatusCommand {
                 "registry-haproxy: %s reloads=%s", ok ? running : "not running", report == null ? 0 : report.reloads());
         Path socket = config.haproxy().installation().socket();
         try (RuntimeApi.Session session = WorkerApi.of(
-                        socket, config.haproxy().installation().masterSocket())
+                        socket, Distribution.masterSocket(config.haproxy().installation()))
                 .connect()) {
             printLine("haproxy: running config_version=%s", Worker.readVersion(session));
         } catch (IOException e) {

@@ -96,6 +96,30 @@ final class HaproxyControllerTest extends ControllerFixture {
     }
 
     @Test
+    void rejectsSecondControllerForSameFileUntilFirstHasStopped() throws Exception {
+        Files.createSymbolicLink(directory.resolve("link"), directory);
+        String second =
+                text(web("")).replace("data_dir: data", "data_dir: other").replaceFirst("listen: .*", "");
+        Path source = directory.resolve("second.yaml");
+        ControllerConfig sameFile = ConfigReader.parse(source, second.replace("haproxy.cfg", "link/haproxy.cfg"));
+        ControllerConfig otherFile = ConfigReader.parse(source, second.replace("haproxy.cfg", "other.cfg"));
+
+        try (var _ = new HaproxyController(config(web("")), false, Redirect.DISCARD)) {
+            assertThatThrownBy(() -> new HaproxyController(sameFile, false, Redirect.DISCARD))
+                    .hasMessageContainingAll("another registry-haproxy", "link/haproxy.cfg");
+            new HaproxyController(otherFile, false, Redirect.DISCARD).close();
+        }
+        new HaproxyController(sameFile, false, Redirect.DISCARD).close();
+    }
+
+    @Test
+    void startsIfLockFileCannotBeCreated() throws Exception {
+        Files.createDirectory(directory.resolve("haproxy.cfg.lock"));
+
+        new HaproxyController(config(web("")), false, Redirect.DISCARD).close();
+    }
+
+    @Test
     void updatesRoutesAndMapFileWithoutReload() throws Exception {
         try (var shop = new BackendServer("shop");
                 var blog = new BackendServer("blog")) {

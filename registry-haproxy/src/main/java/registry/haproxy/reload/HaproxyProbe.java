@@ -20,6 +20,7 @@ import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.MasterCli.Processes;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.RuntimeApi.Session;
+import registry.haproxy.runtime.UnixRuntimeApi;
 import registry.haproxy.runtime.Worker;
 
 /** The reconciler's access to HAProxy's processes. Not thread-safe. */
@@ -43,6 +44,9 @@ public final class HaproxyProbe {
     private final @Nullable MasterCli master;
     private final @Nullable MasterCli masterProbe;
     private final @Nullable HaproxyProcess process;
+
+    /** Whether HAProxy is known to have a master socket. The default one counts once it has accepted a connection. */
+    private boolean hasMaster;
 
     private @Nullable Worker worker;
     private @Nullable Worker lastSeen;
@@ -74,14 +78,17 @@ public final class HaproxyProbe {
         this.master = MasterCli.of(masterSocket, COMMAND_TIMEOUT);
         this.masterProbe = MasterCli.of(masterSocket, PROBE_TIMEOUT);
         this.process = process;
+        this.hasMaster = masterSocket != null
+                && (process != null || config.installation().masterSocket() != null);
     }
 
     public RuntimeApi api() {
         return api;
     }
 
+    /** Returns the master, or null if an operator reloads HAProxy. */
     public @Nullable MasterCli master() {
-        return master;
+        return hasMaster ? master : null;
     }
 
     /** Returns the worker of the last observation, or null if none responded. */
@@ -138,10 +145,12 @@ public final class HaproxyProbe {
         Processes processes = null;
         try {
             processes = masterProbe == null ? null : masterProbe.processes();
+            hasMaster |= processes != null;
         } catch (IOException e) {
+            hasMaster |= UnixRuntimeApi.isReadTimeout(e);
             log.debug("HAProxy master is not responding: error=\"{}\"", e.toString());
         }
-        if (processes != null || worker == null || masterProbe == null) {
+        if (processes != null || worker == null || !hasMaster) {
             masterSilentSince = null;
         } else if (masterSilentSince == null) {
             masterSilentSince = now;
@@ -152,7 +161,7 @@ public final class HaproxyProbe {
                 : process == null
                         && written.version() == 0
                         && Files.exists(config.installation().config());
-        return new Observation(worker, previous, isTakeover, master != null, processes, written, validation);
+        return new Observation(worker, previous, isTakeover, hasMaster, processes, written, validation);
     }
 
     /** Returns why HAProxy counts as down, or null if it does not. */

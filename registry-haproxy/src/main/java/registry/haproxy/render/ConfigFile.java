@@ -31,6 +31,7 @@ import registry.common.os.Subprocesses;
 import registry.haproxy.config.AtomicFile;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
+import registry.haproxy.config.Distribution;
 import registry.haproxy.config.LogSanitizer;
 import registry.haproxy.config.Memoized;
 import registry.haproxy.runtime.HaproxyVersion;
@@ -339,7 +340,7 @@ public final class ConfigFile {
      */
     private void addVariables(Map<String, String> environment) {
         try (var session = WorkerApi.of(
-                        haproxy.installation().socket(), haproxy.installation().masterSocket())
+                        haproxy.installation().socket(), Distribution.masterSocket(haproxy.installation()))
                 .connect()) {
             session.send("show env")
                     .lines()

@@ -48,7 +48,7 @@ public record UnixRuntimeApi(Path socket, Duration timeout) implements RuntimeAp
     }
 
     /** Returns whether a command failed because HAProxy accepted it but did not reply in time. */
-    static boolean isReadTimeout(IOException error) {
+    public static boolean isReadTimeout(IOException error) {
         return error.getCause() instanceof SocketTimeoutException;
     }
 
