@@ -6,11 +6,11 @@ import java.util.Map;
 import registry.it.fixture.AgentProcess;
 
 /** Starts registry and Consul in the same way, for the tests that compare them. */
-final class ComparedAgents {
+public final class ComparedAgents {
     private ComparedAgents() {}
 
     /** Starts an agent that sends no update check and elects itself quickly, and blocks until it is ready. */
-    static AgentProcess start(AgentProcess.Builder builder) {
+    public static AgentProcess start(AgentProcess.Builder builder) {
         AgentProcess agent = builder.with("disable_update_check", true)
                 .with("performance", Map.of("raft_multiplier", 1))
                 .prepare();
