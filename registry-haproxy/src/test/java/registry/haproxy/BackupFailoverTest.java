@@ -76,6 +76,29 @@ final class BackupFailoverTest extends ControllerFixture {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void knowsAtReloadWhetherBackupWithoutInstancesIsUsable(boolean hasOwnServer) throws Exception {
+        try (var sorry = new BackendServer("sorry")) {
+            String own = hasOwnServer ? "'server own 127.0.0.1:%d'".formatted(spare.port()) : "";
+            String expected = hasOwnServer ? "spare" : "sorry";
+            start(main("backup: middle, backend: ['server sorry 127.0.0.1:%d backup']".formatted(sorry.port()))
+                    + "middle: {backup: last}\nlast: {backend: [%s]}".formatted(own));
+            awaitResponse(expected);
+
+            var load = new LoadClient(frontend, 200);
+            try (load) {
+                for (int i = 0; i < 3; i++) {
+                    reload();
+                }
+            }
+
+            // A reload closes idle connections.
+            assertThat(load.failures()).noneMatch(failure -> failure.contains("503"));
+            assertThat(hasOwnServer ? sorry.requests() : spare.requests()).isZero();
+        }
+    }
+
     @Test
     void prefersBackupToOwnBackupServerInSplitService() throws Exception {
         try (var sorry = new BackendServer("sorry")) {

@@ -164,11 +164,11 @@ final class HealthCheckTest extends ControllerFixture {
                     true  | backend: [TABLE, SORRY]
                     true  | backend: [cookie SRV insert dynamic, dynamic-cookie-key k], backup: dc2
                     false | backend: [TABLE]
-                    false | backend: [SORRY]
-                    false | backend: [TABLE, SORRY], mode: tcp
+                    true  | backend: [SORRY], mode: tcp
+                    true  | backup: dc2, mode: tcp
                     false | backend: [TABLE, SORRY], single_writer: true
                     """)
-    void startsUncheckedOnlyIfClientsWouldStayOnBackup(boolean isServed, String settings) throws Exception {
+    void startsUncheckedOnlyIfBackupWouldTakeClients(boolean isServed, String settings) throws Exception {
         try (var unchecked = new BackendServer("unchecked");
                 var sorry = new BackendServer("sorry")) {
             unchecked.stallChecks();

@@ -102,6 +102,11 @@ public record BackendSection(List<String> inherited, List<String> declared) {
         return normalized.startsWith("server") && BACKUP.matcher(normalized).matches();
     }
 
+    /** Returns the lines that follow the generated servers. */
+    public Stream<String> afterServers() {
+        return declared.stream().dropWhile(line -> !line.equals(SERVERS)).skip(1);
+    }
+
     /** Returns the {@code default-server} options that precede the generated servers, each preceded by a space. */
     public String defaultServerOptions() {
         return Stream.concat(inherited.stream(), declared.stream().takeWhile(line -> !startsWith(line, SERVERS)))

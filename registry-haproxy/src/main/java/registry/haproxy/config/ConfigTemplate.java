@@ -9,8 +9,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BinaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -32,6 +34,8 @@ public record ConfigTemplate(String text) {
             Pattern.compile("^\\s*(global|defaults|frontend|backend|listen|peers|resolvers|userlist|mailers|program"
                     + "|cache|ring|http-errors|fcgi-app|log-forward|log-profile|crt-store|traces|acme)"
                     + "(?=\\s|$)(\\s+[^\\s#]+)?");
+
+    private static final Pattern SECTION_START = Pattern.compile("(?m)(?=" + SECTION + ")");
 
     private static final Pattern DEFAULTS_HEADER = Pattern.compile("(?m)^[ \\t]*defaults([ \\t].*)?\\n");
 
@@ -154,6 +158,18 @@ public record ConfigTemplate(String text) {
     }
 
     /**
+     * Replaces each section of an HAProxy configuration.
+     *
+     * @param edit receives a header, such as {@code listen web}, and the text of the section including its header
+     */
+    public static String editSections(String text, BinaryOperator<String> edit) {
+        return SECTION_START
+                .splitAsStream(text)
+                .map(section -> edit.apply(sections(section).getFirst(), section))
+                .collect(Collectors.joining());
+    }
+
+    /**
      * Returns the effective settings of each {@code backend} and {@code listen} section of an HAProxy configuration, by
      * section name. Each value is the text of the inherited {@code defaults} section, followed by the text of the
      * section itself.
@@ -171,7 +187,7 @@ public record ConfigTemplate(String text) {
         Map<String, String> settings = new HashMap<>();
         Map<String, String> namedDefaults = new HashMap<>();
         String lastDefaults = "";
-        for (String section : text.split("(?m)(?=" + SECTION + ")")) {
+        for (String section : SECTION_START.split(text)) {
             String header = section.lines().findFirst().orElse("").replaceFirst("#.*", "");
             List<String> words = List.of(header.strip().split("\\s+"));
             int from = words.indexOf("from") + 1;

@@ -4,11 +4,14 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.Mode;
@@ -29,6 +32,23 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 final class BackupLinks {
     private static final String MONITOR = "backups:monitor";
     private static final String DISABLE_ON_404 = "http-check disable-on-404";
+    private static final String FRONTEND_SUFFIX = ":standby";
+
+    /** The suffix of a probe whose backup also has servers of the user's. No key contains two colons in a row. */
+    private static final String OWN_SERVERS_SUFFIX = "::own";
+
+    private static final Pattern TRACKED_PROBE = Pattern.compile(" track (backups:\\S*)/(\\S+)");
+
+    /**
+     * The {@code maxconn} of a link, which is never reached. HAProxy passes no queued request to a server without a
+     * limit ({@code process_srv_queue} in its {@code queue.c}).
+     */
+    private static final int LINK_LIMIT = 1_000_000_000;
+
+    /** The rules about which HAProxy warns if they follow {@code use-server}, and that rule itself. */
+    private static final Predicate<String> PRECEDES_QUEUE_RULE = Pattern.compile(
+                    "(tcp-request|monitor|http-request|redirect|use-server|quic-initial) .*")
+            .asMatchPredicate();
 
     /** The backends of the probes. A server can track another only if their backends agree on disable-on-404. */
     private enum ProbeBackend {
@@ -68,31 +88,48 @@ final class BackupLinks {
     }
 
     static String frontendName(String backup) {
-        return backup + ":standby";
+        return backup + FRONTEND_SUFFIX;
+    }
+
+    static boolean isInternalFrontend(String name) {
+        return name.endsWith(FRONTEND_SUFFIX) || name.equals(MONITOR);
+    }
+
+    /**
+     * Returns the backends of the probes in a rendered text, by probe name. A probe has the key of its backup as its
+     * name if only instances and links can make that backup usable.
+     */
+    static Map<String, Set<String>> probes(String text) {
+        return TRACKED_PROBE
+                .matcher(text)
+                .results()
+                .collect(Collectors.groupingBy(
+                        probe -> probe.group(2),
+                        Collectors.mapping(probe -> probe.group(1), Collectors.toCollection(TreeSet::new))));
+    }
+
+    private String probeName(ServiceConfig backup) {
+        BackendSection section = sections.apply(backup);
+        return backup.key() + (section.has("server") || section.has("server-template") ? OWN_SERVERS_SUFFIX : "");
     }
 
     private ServiceConfig backupOf(ServiceConfig service) {
         return Objects.requireNonNull(services.get(service.failover().standby()));
     }
 
-    /**
-     * Returns the global {@code maxconn} that serves the given number of clients in any failover. HAProxy counts the
-     * connection of each link that a request crosses, and that of each probe, like a client's.
-     */
-    long connectionsFor(int clients) {
-        long longestChain = linked.stream()
+    /** Returns the number of links. */
+    int count() {
+        return linked.size();
+    }
+
+    /** Returns the most links that one request can cross. */
+    long longestChain() {
+        return linked.stream()
                 .mapToLong(service -> Stream.iterate(service, BackupLinks::hasBackup, this::backupOf)
                         .limit(linked.size())
                         .count())
                 .max()
                 .orElse(0);
-        return clients * (1 + longestChain) + linked.size();
-    }
-
-    /** Returns the {@code maxconn} of each generated frontend, or null if the global limit suffices. */
-    @Nullable
-    Integer frontendLimit() {
-        return linked.isEmpty() ? null : global.maxConnections();
     }
 
     /**
@@ -112,9 +149,8 @@ final class BackupLinks {
             out.section("frontend " + frontendName(backup.key()));
             out.add(ConfigLines.mode(sections.apply(backup).isHttp() ? Mode.HTTP : Mode.TCP));
             out.add(global.internalBind(backup.key()) + " accept-proxy");
-            if (frontendLimit() != null) {
-                out.add("maxconn " + frontendLimit());
-            }
+            // One HTTP/2 client can use many connections. A UNIX socket refuses those that exceed its backlog.
+            out.add("backlog 65535");
             // The frontend that accepted the client's connection enforces the real timeout.
             out.add("timeout client 24d");
             out.add("default_backend " + backup.key());
@@ -124,8 +160,14 @@ final class BackupLinks {
         out.add(global.internalBind(MONITOR));
         out.add("timeout client 1m");
         out.add("monitor-uri /");
-        // A stopping worker counts no servers, and can still receive a probe of its successor.
         out.add("monitor fail if !{ stopping } { req.hdr(backend),nbsrv -m int eq 0 }");
+        // A stopping worker can still receive a probe of its successor. Its nbsrv is always 0, but a usable server is
+        // either free or busy.
+        for (ServiceConfig backup : backupsOf(linked)) {
+            out.add(
+                    "monitor fail if { stopping } { req.hdr(backend) %1$s } { be_conn_free(%1$s) 0 } { be_conn(%1$s) 0 }"
+                            .formatted(backup.key()));
+        }
         linked.stream()
                 .collect(Collectors.groupingBy(this::probeBackend, TreeMap::new, Collectors.toList()))
                 .forEach((backend, mains) -> renderProbes(out, backend, backupsOf(mains)));
@@ -149,10 +191,11 @@ final class BackupLinks {
         }
         // This rule overrides inherited options such as ssl and send-proxy.
         out.add("http-check connect proto h1");
-        out.add("http-check send hdr Backend %[srv_name]");
+        out.add("http-check send hdr Backend %[srv_name,regsub(" + OWN_SERVERS_SUFFIX + ",)]");
+        global.loadState(out);
         for (ServiceConfig backup : backups) {
             out.add("server %s %s check inter 200ms fastinter 200ms downinter 200ms fall 1 rise 1 no-agent-check"
-                    .formatted(backup.key(), global.socketAddress(MONITOR)));
+                    .formatted(probeName(backup), global.socketAddress(MONITOR)));
         }
     }
 
@@ -185,9 +228,9 @@ final class BackupLinks {
         }
         ServiceConfig backup = backupOf(service);
         String line = "server " + service.failover().backup() + " " + global.internalAddress(backup.key())
-                + " track " + probeBackend(service).section + "/" + backup.key()
+                + " track " + probeBackend(service).section + "/" + probeName(backup)
                 // The checks and limits of default-server are meant for one instance.
-                + " no-check no-agent-check maxconn 0 minconn 0 maxqueue 0 slowstart 0"
+                + " no-check no-agent-check maxconn %1$d minconn %1$d maxqueue 0 slowstart 0".formatted(LINK_LIMIT)
                 // An idle connection would count against maxconn, even after its client has left.
                 + " pool-max-conn 0"
                 // A client that stuck to the link would not return to the instances.
@@ -200,6 +243,21 @@ final class BackupLinks {
                             .formatted(line));
         } else {
             out.add(line);
+        }
+    }
+
+    /**
+     * Writes the rule that lets requests pass the queue of instances that have failed, if the service has a backup and
+     * the template adds no rule that must precede it.
+     *
+     * <p>HAProxy moves queued requests to a backup server only when that server finishes a request. With round robin,
+     * new requests join the queue instead, so that under steady load the failover would never start. Only a link that
+     * is in use gives a backend this many free connections.
+     */
+    void renderQueueRule(ConfigLines out, ServiceConfig service) {
+        if (hasBackup(service) && sections.apply(service).afterServers().noneMatch(PRECEDES_QUEUE_RULE)) {
+            out.add("use-server %s if { queue gt 0 } { be_conn_free gt %d }"
+                    .formatted(service.failover().backup(), LINK_LIMIT / 2));
         }
     }
 

@@ -80,8 +80,9 @@ public record CheckPolicy(
      * @param section the service's backend section, before the lines of this policy are added
      * @param isGenerated true if the controller generates the section, or false if the user wrote it in the template
      *     with a {@code @servers} directive
+     * @param startsAsBackup whether the servers must be up when HAProxy starts, because another service relies on them
      */
-    static CheckPolicy of(ServiceConfig service, BackendSection section, boolean isGenerated) {
+    static CheckPolicy of(ServiceConfig service, BackendSection section, boolean isGenerated, boolean startsAsBackup) {
         CheckConfig check = service.check();
         String userOptions = section.serverOptions(service.servers().options());
         if (check.type() == CheckType.NONE) {
@@ -119,20 +120,17 @@ public record CheckPolicy(
             // handshake detects an invalid certificate before client requests fail on it.
             admission = Admission.AFTER_CHECK_UNLESS_ALONE;
         }
+        // While the servers wait for their first check, a backup would take the clients. A TCP connection or a sticky
+        // client would then stay there.
+        boolean startsUp = startsAsBackup
+                || section.hasBackupServer()
+                || service.failover().standby() != null;
         return new CheckPolicy(
                 List.copyOf(directives),
                 serverOptions(service, userOptions),
                 true,
-                isProtocolCheck && !pinsClientsToBackup(service, section),
+                isProtocolCheck && (!startsUp || service.balancing().singleWriter()),
                 admission);
-    }
-
-    /** Returns whether clients that arrive before the first check could lose their instance to a backup. */
-    private static boolean pinsClientsToBackup(ServiceConfig service, BackendSection section) {
-        return section.isHttp()
-                && section.hasPersistence()
-                && (section.hasBackupServer() || service.failover().standby() != null)
-                && !service.balancing().singleWriter();
     }
 
     private static boolean usesTls(ServiceConfig service, String userOptions) {

@@ -90,9 +90,6 @@ public final class ConfigRenderer {
     /** The keys of the services that get the lines of {@link QuietConnections}. */
     private final Set<String> quiet = new HashSet<>();
 
-    /** Whether the user's {@code defaults} limit the connections of frontends. */
-    private final boolean hasDefaultMaxconn;
-
     private Map<String, Integer> cachedSlots = Map.of();
     private @Nullable Structure cached;
 
@@ -118,7 +115,6 @@ public final class ConfigRenderer {
         String userText = otherFiles + template.render(this::userLines);
         Map<String, String> settings = ConfigTemplate.settings(userText);
         String frontendDefaults = settings.getOrDefault(FRONTENDS, "");
-        this.hasDefaultMaxconn = sectionOfDefaults().has("maxconn");
         var quietConnections = new QuietConnections(
                 config, template.has(Directive.DEFAULTS), frontendSections(userText, frontendDefaults));
         Map<String, Directive> directives = template.serviceDirectives();
@@ -127,7 +123,7 @@ public final class ConfigRenderer {
             var section = BackendSection.of(settings.getOrDefault(key, ""));
             boolean isGenerated = directives.get(key) == Directive.BACKEND;
             sections.put(key, section);
-            checks.put(key, CheckPolicy.of(service, section, isGenerated));
+            checks.put(key, CheckPolicy.of(service, section, isGenerated, startsAsBackup(service, section, userText)));
             if (quietConnections.appliesTo(service, section)) {
                 quiet.add(key);
             }
@@ -141,7 +137,7 @@ public final class ConfigRenderer {
             }
         });
         this.backups = new BackupLinks(config, global, this::section, this::check);
-        this.frontends = new Frontends(config, global, frontendDefaults, generated, quiet, backups.frontendLimit());
+        this.frontends = new Frontends(config, global, frontendDefaults, generated, quiet);
     }
 
     /** Returns the user's settings for their own frontends and for those of the services. */
@@ -154,12 +150,17 @@ public final class ConfigRenderer {
                 .map(BackendSection::of);
     }
 
-    /** Returns the user's settings in the section that contains {@code @defaults}. */
-    private BackendSection sectionOfDefaults() {
-        String name = "@defaults";
-        String text = template.render((directive, key) ->
-                userLines(directive, key) + (directive == Directive.DEFAULTS ? "\nlisten " + name + "\n" : ""));
-        return BackendSection.of(ConfigTemplate.settings(otherFiles + text).getOrDefault(name, ""));
+    /**
+     * Returns whether a service is a backup that may receive traffic before its first check. A TCP service with clients
+     * of its own may not, because its check can be what finds the primary of a database.
+     */
+    private boolean startsAsBackup(ServiceConfig service, BackendSection section, String userText) {
+        return services.values().stream()
+                        .anyMatch(main -> service.key().equals(main.failover().standby()))
+                && (section.isHttp()
+                        || (service.listener().bind().isEmpty()
+                                && !section.has("bind")
+                                && !BackendSection.canSelect(service.key()).test(userText)));
     }
 
     /** Returns the lines that the user's settings contribute at a template directive. */
@@ -311,19 +312,19 @@ public final class ConfigRenderer {
         }
         out.addVerbatim(template.withInternalSections().render(this::expand));
         frontends.renderNoRoute(out);
+        String text = ConnectionLimits.reserveForLinks(out.toString(), otherFiles, backups);
         // The local peer lets an old worker pass its stick tables to the new worker during a
         // reload. In a chroot, the old worker could not reach the peer's socket.
         return global.isJailed()
-                ? out.toString()
-                : StickTables.addLocalPeer(
-                        out.toString(), global.internalBind(StickTables.PEERS + ":"), isAtLeast("3.1"));
+                ? text
+                : StickTables.addLocalPeer(text, global.internalBind(StickTables.PEERS + ":"), isAtLeast("3.1"));
     }
 
     /** Returns the lines that replace a template directive. */
     private String expand(Directive directive, @Nullable String key) {
         var out = new ConfigLines();
         switch (directive) {
-            case GLOBAL -> global.render(out, backups::connectionsFor);
+            case GLOBAL -> global.render(out);
             case DEFAULTS -> defaults(out);
             case FRONTENDS -> frontends.render(out);
             case ISOLATED, INTERNAL -> backups.renderSections(out, directive == Directive.ISOLATED);
@@ -332,6 +333,9 @@ public final class ConfigRenderer {
                 settings(out, service(key));
                 servers(out, service(key));
                 backups.renderLink(out, service(key));
+                backups.renderQueueRule(out, service(key));
+                // A section header must start a line, even if it follows the placeholder of the slots.
+                out.addVerbatim("\n");
             }
         }
         return out.toString();
@@ -350,10 +354,6 @@ public final class ConfigRenderer {
         out.add("timeout http-keep-alive 10s");
         out.add("option redispatch 1");
         out.add("retries 3");
-        if (backups.frontendLimit() != null && !hasDefaultMaxconn) {
-            // A template's frontend must leave room for the links too.
-            out.add("maxconn " + backups.frontendLimit());
-        }
         out.addAll(haproxy.generated().defaults());
     }
 
@@ -394,6 +394,7 @@ public final class ConfigRenderer {
             backups.renderLink(out, service);
         }
         out.addAll(lines.stream().filter(isLastResort).toList());
+        backups.renderQueueRule(out, service);
     }
 
     /** Returns false if the user's backup servers could leave a conditional block, or inherit other options. */
@@ -412,8 +413,8 @@ public final class ConfigRenderer {
         List<String> lines = new ArrayList<>();
         Set<String> skippedRuleSets = new HashSet<>();
         // "allow" would also skip a rule that follows @backend in the template, which no other backend has applied.
-        Set<String> templateKeywords = section(service).declared().stream()
-                .dropWhile(line -> !line.equals(BackendSection.SERVERS))
+        Set<String> templateKeywords = section(service)
+                .afterServers()
                 .map(line -> line.split(" ", 2)[0])
                 .collect(Collectors.toSet());
         for (String line : service.backend()) {

@@ -84,7 +84,6 @@ final class Frontends {
     private final String defaults;
     private final Set<String> generatedBackends;
     private final Set<String> quietBackends;
-    private final @Nullable Integer maxConnections;
     private final Map<FrontendConfig, Frontend> shared = new LinkedHashMap<>();
     private final Map<String, Frontend> dedicated = new LinkedHashMap<>();
 
@@ -94,21 +93,18 @@ final class Frontends {
      * @param defaults the user's lines that the frontends inherit, followed by a section header
      * @param generatedBackends the keys of the HTTP backends in which every line is generated
      * @param quietBackends the keys of the backends that have the lines of {@link QuietConnections}
-     * @param maxConnections the {@code maxconn} of a frontend for which the user has set none, or null
      */
     Frontends(
             ControllerConfig config,
             GlobalSection global,
             String defaults,
             Set<String> generatedBackends,
-            Set<String> quietBackends,
-            @Nullable Integer maxConnections) {
+            Set<String> quietBackends) {
         this.config = config;
         this.global = global;
         this.defaults = defaults;
         this.generatedBackends = generatedBackends;
         this.quietBackends = quietBackends;
-        this.maxConnections = maxConnections;
         for (FrontendConfig each : config.frontends()) {
             if (!each.bind().isEmpty()) {
                 List<String> keys = config.services().stream()
@@ -237,9 +233,6 @@ final class Frontends {
         out.add(ConfigLines.mode(frontend.mode()));
         frontend.bind().forEach(bind -> out.add("bind " + bind + tls(frontend)));
         BackendSection section = section(frontend.userLines());
-        if (maxConnections != null && !section.has("maxconn")) {
-            out.add("maxconn " + maxConnections);
-        }
         if (usesGlobalLog(section)) {
             out.add("log global");
         }

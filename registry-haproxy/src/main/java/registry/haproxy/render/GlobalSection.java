@@ -5,10 +5,8 @@ import java.nio.file.Path;
 import java.util.Base64;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.IntToLongFunction;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import registry.common.util.Sha256;
 import registry.haproxy.config.ConfigTemplate;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
@@ -51,21 +49,11 @@ final class GlobalSection {
                 .reduce((_, later) -> later);
     }
 
-    /** Returns {@code haproxy.max_connections}, or null if it is not set or the user's {@code maxconn} replaces it. */
-    @Nullable
-    Integer maxConnections() {
-        return isSet("maxconn") ? null : haproxy.generated().maxConnections();
-    }
-
-    /**
-     * Writes the lines that replace {@code @global}.
-     *
-     * @param connectionsFor returns the number of connections that HAProxy counts for a number of clients
-     */
-    void render(ConfigLines out, IntToLongFunction connectionsFor) {
+    /** Writes the lines that replace {@code @global}. */
+    void render(ConfigLines out) {
         Integer clients = haproxy.generated().maxConnections();
         if (clients != null) {
-            addUnlessSet(out, "maxconn", "maxconn " + connectionsFor.applyAsLong(clients));
+            addUnlessSet(out, "maxconn", "maxconn " + clients);
             // When HAProxy estimates how many file descriptors it needs, it counts one for each
             // unused server slot. If the estimate exceeds the process's limit, "no strict-limits"
             // makes HAProxy log a warning instead of exiting.

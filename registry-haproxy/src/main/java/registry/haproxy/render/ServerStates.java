@@ -1,11 +1,15 @@
 package registry.haproxy.render;
 
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
+import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.render.Structure.Backend;
 import registry.haproxy.runtime.Slot;
 
@@ -29,6 +33,10 @@ public final class ServerStates {
 
     private static final int CHECK_CONFIGURED_AND_ENABLED = 0x06;
 
+    /** The line of a probe that is down, with placeholders for its backend and its name. */
+    private static final String STOPPED_PROBE = "0 %%s 0 %%s - %d 0 1 1 0 %d 0 0 %d 0 0 0 - 0 -\n"
+            .formatted(Slot.STOPPED, Slot.UNCHECKED, CHECK_CONFIGURED_AND_ENABLED);
+
     private ServerStates() {}
 
     /**
@@ -38,6 +46,7 @@ public final class ServerStates {
      */
     public static String forReload(Structure structure, SlotLayout layout, Map<String, List<Slot>> known) {
         var out = new StringBuilder(HEADER);
+        Set<String> usable = new HashSet<>();
         structure.backends().forEach((key, backend) -> {
             Map<Endpoint, Slot> slots = new HashMap<>();
             Slot.filter(known.getOrDefault(key, List.of()), slot -> slot.isInService() && !slot.isReserve())
@@ -53,8 +62,12 @@ public final class ServerStates {
                 if (isSaved || isIdleDespiteAgent(backend, instance)) {
                     appendLine(out, structure, backend, number, instance, slot);
                 }
+                if (instance.takesRequests() && (!isSaved || (slot != null && slot.isUp()))) {
+                    usable.add(key);
+                }
             });
         });
+        appendProbes(out, structure, usable);
         return out.toString();
     }
 
@@ -74,14 +87,48 @@ public final class ServerStates {
      */
     public static String forStart(Structure structure, SlotLayout layout) {
         var out = new StringBuilder(HEADER);
+        Set<String> usable = new HashSet<>();
         for (Backend backend : structure.backends().values()) {
             layout.forEach(backend, (number, instance) -> {
                 if (backend.check().startsDown() || isIdleDespiteAgent(backend, instance)) {
                     appendLine(out, structure, backend, number, instance, null);
                 }
+                if (instance.takesRequests() && !backend.check().startsDown()) {
+                    usable.add(backend.service().key());
+                }
             });
         }
+        appendProbes(out, structure, usable);
         return out.toString();
+    }
+
+    /**
+     * Saves the probe of each empty backup as down. Otherwise its {@linkplain BackupLinks link} would take requests
+     * from the user's own backup servers until the first check.
+     *
+     * @param usable the keys of the services that have a usable instance once HAProxy has loaded the file
+     */
+    private static void appendProbes(StringBuilder out, Structure structure, Set<String> usable) {
+        if (structure.forbidsWarnings()) {
+            // HAProxy logs a warning when it loads a server as down.
+            return;
+        }
+        Map<String, Set<String>> probes = BackupLinks.probes(structure.text());
+        probes.forEach((name, backends) -> {
+            if (isEmpty(name, structure, key -> probes.containsKey(key) && !usable.contains(key))) {
+                backends.forEach(backend -> out.append(STOPPED_PROBE.formatted(backend, name)));
+            }
+        });
+    }
+
+    /** Returns whether a key names a service that, like each of its backups, has no usable server of its own. */
+    private static boolean isEmpty(String key, Structure structure, Predicate<String> lacksServers) {
+        ServiceConfig service = structure.service(key);
+        if (service == null || !lacksServers.test(key)) {
+            return false;
+        }
+        String backup = service.failover().standby();
+        return backup == null || isEmpty(backup, structure, lacksServers);
     }
 
     /** The {@code server} line of such an instance cannot keep requests away from it. */

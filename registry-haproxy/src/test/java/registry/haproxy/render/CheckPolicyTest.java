@@ -68,6 +68,7 @@ class CheckPolicyTest {
         return CheckPolicy.of(
                 ConfigReader.parse(Path.of("/in.yaml"), yaml).services().getFirst(),
                 BackendSection.of(section.replace(";", "\n")),
-                false);
+                /* isGenerated= */ false,
+                /* startsAsBackup= */ false);
     }
 }

@@ -260,6 +260,93 @@ class ConfigRendererTest {
     }
 
     @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    maxconn 100      | ''          | ''            | 401    | 100   | 200
+                    maxconn 100      | maxconn 30  | ''            | 121    | 30    | 60
+                    maxconn 100      | maxconn 30  | maxconn 10    | 100    | 10    | 40
+                    maxconn 100 # c  | ''          | maxconn 900   | 2001   | 900   | 1000
+                    maxconn 90000    | ''          | ''            | 311073 | 90000 | 155536
+                    maxconn "${N-9}" | ''          | ''            |        |       |
+                    daemon           | ''          | ''            |        |       |
+                    """)
+    void reservesConnectionsForLinks(
+            String global, String defaults, String own, Integer total, Integer frontend, Integer link)
+            throws IOException {
+        Files.writeString(directory.resolve("t"), """
+                global
+                    %s
+                    strict-limits
+                defaults
+                    %s
+                listen web
+                    bind :10087
+                    @servers web
+                frontend www
+                    bind :10088
+                    %s
+                """.formatted(global, defaults, own));
+        ControllerConfig config = ConfigReader.parse(directory.resolve("in.yaml"), """
+                haproxy: {config: haproxy.cfg, template: t}
+                services: {web: {backup: spare}, spare: {mode: tcp}}
+                """);
+
+        String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
+
+        Map<String, String> frontends = ConfigTemplate.frontendSettings(text);
+        assertThat(limit(String.join("\n", new ConfigTemplate(text).global()))).isEqualTo(total);
+        assertThat(limit(frontends.get("www"))).isEqualTo(frontend);
+        assertThat(limit(frontends.get("spare:standby"))).isEqualTo(link);
+        boolean isRaised = !text.contains("global\n    " + global);
+        assertThat(text).containsOnlyOnce("strict-limits").contains(isRaised ? "no strict-limits" : "  strict-limits");
+        assertThat(Rendering.validate(config, text)).as(text).isNull();
+    }
+
+    private static Integer limit(String settings) {
+        return BackendSection.of(settings)
+                .last("maxconn")
+                .filter(line -> line.matches("maxconn \\d+"))
+                .map(line -> Integer.valueOf(line.split(" ")[1]))
+                .orElse(null);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"'', true", "timeout server 1h, true", "http-request deny, false", "use-server spare if TRUE, false"})
+    void addsQueueRuleUnlessTemplateHasLaterRule(String line, boolean hasRule) throws IOException {
+        Files.writeString(directory.resolve("t"), """
+                global
+                    zero-warning
+                defaults
+                    @defaults
+                @backend web
+                    %s
+                """.formatted(line));
+        ControllerConfig config = ConfigReader.parse(directory.resolve("in.yaml"), """
+                haproxy: {config: haproxy.cfg, template: t, binary: "%s"}
+                services: {web: {bind: ':10087', backup: spare}, spare: {}}
+                """.formatted(RealHaproxy.binary()));
+
+        assertThat(Rendering.render(new ConfigRenderer(config), 1, Map.of()).contains("{ queue gt 0 }"))
+                .isEqualTo(hasRule);
+        assertThat(ConfigFile.validationError(config)).isNull();
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    false | mode: tcp  | ""               | true
+                    true  | mode: tcp  | ""               | false
+                    true  | mode: http | ", bind: ':81'"  | false
+                    true  | mode: tcp  | ", bind: ':81'"  | true
+                    """, quoteCharacter = '"')
+    void startsBackupUncheckedUnlessItHasOwnTcpClients(boolean isBackup, String mode, String bind, boolean startsDown) {
+        ControllerConfig config = config("  web: {bind: ':80', %s%s}\n  spare: {check: {path: /}, %s%s}"
+                .formatted(mode, isBackup ? ", backup: spare" : "", mode, bind));
+
+        Structure structure = new ConfigRenderer(config).structure(Map.of());
+
+        assertThat(structure.backends().get("spare").check().startsDown()).isEqualTo(startsDown);
+    }
+
+    @ParameterizedTest
     @CsvSource({"'', maxconn 200, maxconn 4096", "maxconn 500, '', maxconn 500"})
     void limitsFrontendsUnlessSectionOfDefaultsHasOwnLimit(String first, String second, String limit)
             throws IOException {
