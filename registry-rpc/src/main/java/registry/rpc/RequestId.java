@@ -1,10 +1,13 @@
 package registry.rpc;
 
+import registry.api.ApiException;
+
 /**
  * The ID with which the state machine deduplicates the attempts of a write.
  *
- * @param client a random ID that the sending process generates at startup
- * @param number the sequence number of the write within that client, starting at 1
+ * @param client a random ID that the sending process generates at startup, and after a {@linkplain #staleError stale
+ *     write}
+ * @param number the sequence number of the write within that client. Numbers increase, but can have gaps.
  * @param oldest the lowest sequence number that is still pending on the client. The state machine rejects writes with
  *     lower numbers and may discard their stored results.
  * @param isRetry whether an earlier attempt has an unknown outcome and may still reach the log
@@ -15,6 +18,21 @@ public record RequestId(String client, long number, long oldest, boolean isRetry
      * value.
      */
     public static final int WINDOW = 1024;
+
+    private static final String STALE_TEXT = "stale write rejected: the client is no longer waiting for this write";
+
+    /**
+     * Returns the error for an attempt whose number the client has already used or given up. If the client is still
+     * waiting for that attempt, its host has been reverted to a memory snapshot.
+     */
+    public static ApiException staleError() {
+        return ApiException.rejected(STALE_TEXT);
+    }
+
+    /** Returns whether an error is the {@link #staleError}, which RPC identifies only by its text. */
+    static boolean isStale(ApiException error) {
+        return error.text().equals(STALE_TEXT);
+    }
 
     /** Creates the ID of a first attempt. */
     public RequestId(String client, long number, long oldest) {

@@ -29,7 +29,8 @@ import registry.api.ApiException.Kind;
  *         <li>{@code OVERLOADED} is retriable only after an unknown outcome. Otherwise it is reported to the caller as
  *             backpressure.
  *         <li>A {@linkplain Kind#isRejection rejection} or {@code RESULT_LOST} states the outcome of the write. It is
- *             therefore reported unchanged, even after an unknown outcome.
+ *             therefore reported unchanged, even after an unknown outcome. The exception is the
+ *             {@link RequestId#staleError}, which says nothing about earlier attempts.
  *         <li>Any other error ends the request with the {@linkplain #finalError final error}.
  *       </ul>
  *   <li>After a retriable error, the request is retried if the deadline has not passed. Otherwise it ends with the
@@ -126,6 +127,8 @@ public final class RetryState {
                 retryDeadlineNanos = nowNanos + Math.max(leaderWaitTimeoutNanos, MIN_UNKNOWN_OUTCOME_TIMEOUT_NANOS);
             }
             lastUnknownOutcome = error;
+        } else if (RequestId.isStale(error)) {
+            return finalError(error);
         } else if (error.kind().isRejection() || error.kind() == Kind.RESULT_LOST) {
             return error;
         } else if (error.kind() != Kind.NO_LEADER && (lastUnknownOutcome == null || error.kind() != Kind.OVERLOADED)) {

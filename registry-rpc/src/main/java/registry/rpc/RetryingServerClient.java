@@ -66,7 +66,7 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     /** Health checks must abort calls to a failed server even while all carriers are busy. */
     private static final Clock CLOCK = Clock.PLATFORM;
 
-    private final RequestIdGenerator requestIds = new RequestIdGenerator();
+    private final RequestIdGenerator requestIds;
     private final AtomicInteger pendingReads = new AtomicInteger();
     private final AtomicInteger pendingWrites = new AtomicInteger();
     private volatile long lastReadStartNanos = CLOCK.nanos();
@@ -84,6 +84,14 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
     private volatile Runnable checkListener = () -> {};
 
     private volatile boolean closed;
+
+    protected RetryingServerClient() {
+        this(new RequestIdGenerator(CLOCK::nanos));
+    }
+
+    RetryingServerClient(RequestIdGenerator requestIds) {
+        this.requestIds = requestIds;
+    }
 
     /**
      * Selects the server for the next attempt.
@@ -164,12 +172,32 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
 
     /**
      * Sends a write. A write received from another process keeps its request ID, because that process may also retry it
-     * on another server.
+     * on another server. A write of this process starts over with a new client ID if its own is stale.
      */
     private ApiResponse write(ServerRequest request, int leaderWaitTimeoutMillis) throws InterruptedException {
         RequestId receivedId = WriteContext.id();
         boolean needsId = requiresRequestIds() && !request.route().has(RouteFlag.RAFT_OPERATION);
-        RequestId id = receivedId == null && needsId ? requestIds.begin() : receivedId;
+        if (receivedId != null || !needsId) {
+            return write(request, receivedId, leaderWaitTimeoutMillis);
+        }
+        RequestId id = requestIds.begin();
+        try {
+            return write(request, id, leaderWaitTimeoutMillis);
+        } catch (ApiException e) {
+            if (id == null || !RequestId.isStale(e)) {
+                throw e;
+            }
+            // No attempt has had an effect, or RetryState would have reported an unknown outcome.
+            requestIds.replaceClient(id);
+            id = requestIds.begin();
+            return write(request, id, leaderWaitTimeoutMillis);
+        } finally {
+            requestIds.end(id);
+        }
+    }
+
+    private ApiResponse write(ServerRequest request, @Nullable RequestId id, int leaderWaitTimeoutMillis)
+            throws InterruptedException {
         var retryState = new RetryState(
                 id, leaderWaitTimeoutMillis, maxServerLeaderWaitMillis(), MAX_WRITE_PROCESSING_TIME, CLOCK.nanos());
         pendingWrites.incrementAndGet();
@@ -177,9 +205,6 @@ public abstract class RetryingServerClient implements ServerClient, AutoCloseabl
             return sendWithRetries(false, retryState, target -> target.send(request, retryState));
         } finally {
             pendingWrites.decrementAndGet();
-            if (receivedId == null) {
-                requestIds.end(id);
-            }
         }
     }
 

@@ -289,6 +289,7 @@ public final class Server implements ServerClient, AutoCloseable {
     /** Handles a write, and starts over whenever its authorization turns out to be outdated. */
     @SuppressWarnings("ReferenceEquality") // The state machine returns the constant itself.
     private ApiResponse write(ServerRequest request) throws InterruptedException {
+        retryFence.rejectReusedId();
         for (int attempt = 0; attempt < MAX_AUTHORIZATION_ATTEMPTS; attempt++) {
             try {
                 // Each attempt numbers its commands from the start, as a retry by the client does.

@@ -27,6 +27,7 @@ import registry.server.config.AclConfig;
  * to be committed.
  */
 class OutdatedAuthorizationTest {
+    private static final RequestId WRITE_ID = new RequestId("client", 1, 1);
     private static final String REGISTER = "PUT /v1/catalog/register";
 
     @TempDir
@@ -95,7 +96,8 @@ class OutdatedAuthorizationTest {
 
         // A retry of the same write gets the stored result and is not applied again.
         call("root", "PUT /v1/catalog/deregister", "{'Node':'n','ServiceID':'x'}");
-        assertThat(callWithRequestId(REGISTER, instance.formatted("app2"))).isEqualTo("true");
+        assertThat(callAs(WRITE_ID.asRetry(), REGISTER, instance.formatted("app2")))
+                .isEqualTo("true");
         assertThat(test.text("GET /v1/catalog/services", "", "token=root")).doesNotContain("app2");
     }
 
@@ -105,7 +107,7 @@ class OutdatedAuthorizationTest {
         var earlier = new FutureTask<>(() -> call("root", earlierRoute, earlierBody));
         Thread.startVirtualThread(earlier);
         await().until(() -> test.consensus.uncommitted() == 1);
-        var later = new FutureTask<>(() -> callWithRequestId(route, body));
+        var later = new FutureTask<>(() -> callAs(WRITE_ID, route, body));
         Thread.startVirtualThread(later);
         await().until(() -> test.consensus.uncommitted() == 2);
         test.consensus.resume();
@@ -114,9 +116,9 @@ class OutdatedAuthorizationTest {
         return later.resultNow();
     }
 
-    private String callWithRequestId(String route, String body) {
+    private String callAs(RequestId id, String route, String body) {
         try {
-            return WriteContext.as(new RequestId("client", 1, 1), () -> call(token, route, body));
+            return WriteContext.as(id, () -> call(token, route, body));
         } catch (ApiException e) {
             return e.text();
         }

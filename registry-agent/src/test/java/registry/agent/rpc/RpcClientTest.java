@@ -392,8 +392,8 @@ class RpcClientTest {
         assertThat(s1.ids).hasSize(1).doesNotContainNull();
         assertThat(s2.ids).containsExactly(s1.ids.getFirst().asRetry());
         client.write(CatalogEndpoint.DEREGISTER, Credential.NONE, "");
-        assertThat(s2.ids.get(1).number()).isEqualTo(2);
-        assertThat(s2.ids.get(1).oldest()).isEqualTo(2);
+        assertThat(s2.ids.get(1).number()).isGreaterThan(s1.ids.getFirst().number());
+        assertThat(s2.ids.get(1).oldest()).isEqualTo(s2.ids.get(1).number());
     }
 
     /** Starts a server that accepts connections and requests but never responds, like a frozen process. */

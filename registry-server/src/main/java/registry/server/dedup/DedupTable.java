@@ -98,7 +98,7 @@ public final class DedupTable {
         CachedResults client =
                 existing == null ? new CachedResults(id.client(), id.oldest(), tx.time(), 0, List.of()) : existing;
         if (id.number() < client.oldest()) {
-            throw ApiException.rejected("stale write rejected: the client is no longer waiting for this write");
+            throw RequestId.staleError();
         }
         for (CachedResults.CompletedCommand done : client.done()) {
             if (done.number() == id.number() && done.part() == command.part()) {

@@ -21,6 +21,18 @@ import registry.server.state.State;
  */
 public record RetryFence(Supplier<State> state, Consumer<Op<?>> log) {
     /**
+     * Rejects the current write if it is a first attempt but already has an outcome. That outcome belongs to another
+     * write of a client that has gone back in time, or to a retry that has overtaken this attempt. The state machine
+     * cannot do this check, because the log does not say whether a command is a retry.
+     */
+    public void rejectReusedId() {
+        RequestId id = WriteContext.id();
+        if (id != null && !id.isRetry() && DedupTable.outcome(state.get(), id).isPresent()) {
+            throw RequestId.staleError();
+        }
+    }
+
+    /**
      * Makes the rejection of the current write final. If this method returns normally, the caller may report the
      * rejection, because no attempt of the write will be applied afterward. This method may block on a Raft proposal.
      *

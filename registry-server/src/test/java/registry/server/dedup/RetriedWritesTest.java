@@ -135,7 +135,8 @@ class RetriedWritesTest {
         test.as("root").register("{\"Node\": \"later\", \"Address\": \"10.0.0.6\"}");
 
         assertThat(rejection).contains("Missing node registration");
-        assertThat(send(FIRST, "root", create)).isEqualTo(rejection);
+        assertThat(send(FIRST, "root", create)).contains("stale write");
+        assertThat(send(RETRY, "root", create)).isEqualTo(rejection);
     }
 
     @Test
@@ -146,7 +147,8 @@ class RetriedWritesTest {
         grantKeys(token);
 
         assertThat(rejection).startsWith("FORBIDDEN");
-        assertThat(send(FIRST, secret(token), put)).isEqualTo(rejection);
+        assertThat(send(FIRST, secret(token), put)).contains("stale write");
+        assertThat(send(RETRY, secret(token), put)).isEqualTo(rejection);
         assertThat(exists("a")).isFalse();
     }
 
@@ -156,7 +158,8 @@ class RetriedWritesTest {
         assertThat(send(RETRY, secret(token), txn(set("a")))).startsWith("409");
         grantKeys(token);
 
-        assertThat(send(FIRST, secret(token), txn(set("a")))).contains("rolled back");
+        assertThat(send(FIRST, secret(token), txn(set("a")))).contains("stale write");
+        assertThat(send(RETRY, secret(token), txn(set("a")))).contains("rolled back");
         assertThat(exists("a")).isFalse();
     }
 
@@ -209,7 +212,8 @@ class RetriedWritesTest {
         String rejection = send(RETRY, secret(createToken()), stage);
 
         assertThat(rejection).startsWith("FORBIDDEN");
-        assertThat(send(FIRST, "root", stage)).isEqualTo(rejection);
+        assertThat(send(FIRST, "root", stage)).contains("stale write");
+        assertThat(send(RETRY, "root", stage)).isEqualTo(rejection);
     }
 
     /** Sends the first attempt of a write, which loses the leader after its preparation. Returns the request. */

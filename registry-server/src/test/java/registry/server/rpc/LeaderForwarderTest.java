@@ -608,10 +608,10 @@ class LeaderForwarderTest {
         ScopedValue.CallableOp<Boolean, RuntimeException> sent = () -> write(forwarder, create);
         assertThat(WriteContext.as(id, sent)).isTrue();
         leader.consensus.depose();
-        assertThatThrownBy(() -> WriteContext.as(id, () -> write(leader.server, create)))
+        assertThatThrownBy(() -> WriteContext.as(id.asRetry(), () -> write(leader.server, create)))
                 .hasMessage("No cluster leader");
         leader.consensus.elect();
-        assertThat(WriteContext.as(id, sent)).isTrue();
+        assertThat(WriteContext.as(id.asRetry(), sent)).isTrue();
     }
 
     @Test
