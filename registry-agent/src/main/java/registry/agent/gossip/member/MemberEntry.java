@@ -18,6 +18,9 @@ final class MemberEntry {
     /** An upper bound for the JSON size of the record. */
     final int bytes;
 
+    /** The time of the record's last state change, on this process's monotonic clock. */
+    final long since;
+
     final @Nullable InetSocketAddress address;
 
     /** The member as other packages see it, or null if the member is pruned. */
@@ -26,7 +29,8 @@ final class MemberEntry {
     private final long digestFactor;
     private final long digestTerm;
 
-    MemberEntry(MemberRecord record, int bytes) {
+    MemberEntry(MemberRecord record, int bytes, long since) {
+        this.since = since;
         this.record = record;
         this.bytes = bytes;
         address = record.socketAddress();

@@ -79,6 +79,10 @@ public final class MemberTable {
     @GuardedBy("this")
     private @Nullable List<Peer> cachedPeers;
 
+    /** How far the wall clock is ahead of the monotonic clock. */
+    @GuardedBy("this")
+    private long wallOffsetMillis;
+
     /**
      * Creates an empty table.
      *
@@ -88,6 +92,14 @@ public final class MemberTable {
     public MemberTable(long failedTtlMillis, long leftTtlMillis) {
         this.failedTtlMillis = failedTtlMillis;
         this.leftTtlMillis = leftTtlMillis;
+    }
+
+    /**
+     * Sets how far the wall clock is ahead of the monotonic clock. The times that this class receives are wall-clock
+     * times. It converts them, so that setting the clock does not change the age of the stored records.
+     */
+    public synchronized void setWallOffset(long millis) {
+        wallOffsetMillis = millis;
     }
 
     @GuardedBy("this")
@@ -103,13 +115,13 @@ public final class MemberTable {
     }
 
     @GuardedBy("this")
-    private void store(MemberRecord record, int bytes) {
+    private void store(MemberRecord record, int bytes, long now) {
         String key = key(record.name());
         MemberRecord before = recordAt(key);
         if (before != null) {
             drop(before);
         }
-        members.put(key, new MemberEntry(record, bytes));
+        members.put(key, new MemberEntry(record, bytes, Math.min(record.since(), now) - wallOffsetMillis));
         cachedPeers = null;
         keysByProcess.put(record.process(), key);
         if (record.isLive()) {
@@ -133,17 +145,20 @@ public final class MemberTable {
 
     /** Stores this node's record, which is exempt from the size limits. */
     public synchronized void putLocal(MemberRecord localRecord) {
-        store(localRecord, localRecord.maxJsonBytes());
+        store(localRecord, localRecord.maxJsonBytes(), localRecord.since());
     }
 
     /**
      * Stores a record if it supersedes the stored record and fits in the table. A failed or left record is rejected if
      * its TTL has expired. This prevents a reaped member from being added again by a node that still has its record.
+     * For the same reason, a record of an unknown member is rejected if it is more than its TTL in the future.
      *
      * @return whether the record was stored
      */
     public synchronized boolean merge(MemberRecord update, long now) {
-        if (!isNewer(update) || isExpired(update, now)) {
+        boolean isKnown = members.containsKey(key(update.name()));
+        long age = now - update.since();
+        if (!isNewer(update) || isExpired(update, isKnown ? age : Math.abs(age))) {
             return false;
         }
         int bytes = update.maxJsonBytes();
@@ -151,7 +166,7 @@ public final class MemberTable {
             return false;
         }
         MemberRecord known = recordAt(key(update.name()));
-        store(known == null ? update : update.asReplacementOf(known), bytes);
+        store(known == null ? update : update.asReplacementOf(known), bytes, now);
         return true;
     }
 
@@ -261,8 +276,9 @@ public final class MemberTable {
 
     /** Removes the failed and left members whose TTL has expired, and returns whether there were any. */
     public synchronized boolean reap(long now) {
-        List<MemberRecord> expired =
-                departed.stream().filter(member -> isExpired(member, now)).toList();
+        List<MemberRecord> expired = departed.stream()
+                .filter(member -> isExpired(member, age(member, now)))
+                .toList();
         for (MemberRecord member : expired) {
             log.debug("reaping departed member: node={} state={}", member.name(), member.state());
             drop(member);
@@ -270,10 +286,14 @@ public final class MemberTable {
         return !expired.isEmpty();
     }
 
-    private boolean isExpired(MemberRecord member, long now) {
+    private synchronized long age(MemberRecord stored, long now) {
+        return now - wallOffsetMillis - Objects.requireNonNull(members.get(key(stored.name()))).since;
+    }
+
+    private boolean isExpired(MemberRecord member, long age) {
         return switch (member.state()) {
-            case FAILED -> now - member.since() > failedTtlMillis;
-            case LEFT -> now - member.since() > leftTtlMillis;
+            case FAILED -> age > failedTtlMillis;
+            case LEFT -> age > leftTtlMillis;
             case STARTING, ALIVE, LEAVING -> false;
         };
     }

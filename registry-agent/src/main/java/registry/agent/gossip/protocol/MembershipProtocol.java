@@ -220,6 +220,7 @@ public class MembershipProtocol {
 
     private void onTick(long wallMillis) {
         clock.setWall(wallMillis);
+        table.setWallOffset(wallMillis - time());
         notifiedSinceTick.clear();
         long now = clock.now();
         if (!running) {

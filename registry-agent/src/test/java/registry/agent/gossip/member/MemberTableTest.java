@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.TreeMap;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.gossip.protocol.GossipMessage;
 import registry.agent.gossip.transport.GossipTcp;
 import registry.api.json.Json;
@@ -165,5 +167,28 @@ class MemberTableTest {
         assertThat(table.reap(60)).isFalse();
         assertThat(table.reap(61)).isTrue();
         assertThat(table.all()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {1_000_000, -1_000_000})
+    void settingTheClockDoesNotChangeWhenMemberIsReaped(long step) {
+        MemberRecord failed = record(1, State.FAILED, 10);
+        table.merge(failed, 10);
+        table.setWallOffset(step);
+
+        assertThat(table.reap(step + 60)).isFalse();
+        assertThat(table.reap(step + 61)).isTrue();
+        assertThat(table.merge(failed, step + 62))
+                .as("added again by another node")
+                .isFalse();
+    }
+
+    @Test
+    void failureFromClockThatIsAheadCountsFromItsArrival() {
+        table.merge(record(1, State.ALIVE, 0), 10);
+        assertThat(table.merge(record(1, State.FAILED, 1_000_000), 10)).isTrue();
+
+        assertThat(table.reap(60)).isFalse();
+        assertThat(table.reap(61)).isTrue();
     }
 }
