@@ -69,6 +69,27 @@ class RotatingFileTest {
         assertThat(directory.resolve("a.txt")).hasContent("new");
     }
 
+    @Test
+    void rotatesAndKeepsLaterFilesAfterClockWasAhead() throws IOException {
+        Instant start = clock.now();
+        try (var file = new RotatingFile(new LogFile(directory + "/", 0, DAY, 1), clock)) {
+            clock.setNow(start.plus(DAY.multipliedBy(365)));
+            write(file, "ahead");
+            clock.setNow(start);
+            write(file, "corrected");
+            clock.setNow(start.minusSeconds(5));
+            write(file, "slightly behind");
+            clock.setNow(start.plus(DAY));
+            write(file, "next day");
+        }
+        assertThat(names())
+                .hasSize(2)
+                .first()
+                .asString()
+                .startsWith("consul-" + clock.now().getEpochSecond());
+        assertThat(directory.resolve(names().getFirst())).hasContent("corrected\nslightly behind");
+    }
+
     @ParameterizedTest
     @CsvSource({"0, 4", "2, 2", "-1, 0"})
     void keepsConfiguredNumberOfRotatedFiles(int maxFiles, int kept) throws IOException {
