@@ -1,15 +1,18 @@
 package registry.common.encryption;
 
 import java.nio.ByteBuffer;
-import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 import javax.crypto.SecretKey;
 import org.jspecify.annotations.Nullable;
 import registry.common.util.ByteArrays;
 import registry.common.util.LruMap;
+import registry.common.util.UniqueIds;
 
 /**
  * Encryption for individual datagrams. Each process has a random sender ID, and derives its encryption key from that ID
@@ -20,6 +23,10 @@ import registry.common.util.LruMap;
  * This class therefore accepts a recorded datagram again after a restart, on another node, or after the sender's window
  * has been evicted. The gossip protocol prevents replays in the first two cases. Each payload identifies its
  * destination process by a random ID that changes at every start, and a process ignores payloads for other IDs.
+ *
+ * <p>A host that is reverted to a memory snapshot returns to an earlier sequence number. That number is also the nonce,
+ * so it is the time in nanoseconds, which practically never repeats exactly. Receivers still drop the datagrams as
+ * replays, until the sender {@linkplain #renewSenderId renews its ID}.
  *
  * <pre>
  * header      "RGU1", sender ID (16 bytes), key ID (8), sequence number (8); authenticated
@@ -39,19 +46,54 @@ public final class DatagramCipher {
 
     private static final int MAX_CACHED_SENDERS = 4_096;
 
+    /** Each renewal takes another of the receivers' replay windows. */
+    private static final Duration MIN_RENEWAL_INTERVAL = Duration.ofSeconds(10);
+
     private final Keyring keyring;
-    private final byte[] localSenderId = new byte[SENDER_ID_BYTES];
-    private final AtomicLong nextSequence = new AtomicLong();
+    private final LongSupplier nanos;
+    private volatile Sender local;
     private final Map<SenderKey, SecretKey> keys = Collections.synchronizedMap(new LruMap<>(MAX_CACHED_SENDERS));
     private final Map<ByteBuffer, ReplayWindow> windows = Collections.synchronizedMap(new LruMap<>(MAX_CACHED_SENDERS));
 
     /** The inputs from which a sender's encryption key is derived. */
     private record SenderKey(ByteBuffer sender, GossipKey key) {}
 
+    /** A sender ID of this process, and its sequence numbers. */
+    private final class Sender {
+        final byte[] id;
+        final long createdNanos = nanos.getAsLong();
+        private final AtomicLong lastSequence = new AtomicLong();
+
+        Sender() {
+            UUID random = UniqueIds.next();
+            id = ByteArrays.of(random.getMostSignificantBits(), random.getLeastSignificantBits());
+        }
+
+        long ageNanos() {
+            return nanos.getAsLong() - createdNanos;
+        }
+
+        long nextSequence() {
+            return lastSequence.accumulateAndGet(ageNanos(), (last, age) -> Math.max(last + 1, age));
+        }
+    }
+
     public DatagramCipher(Keyring keyring) {
+        this(keyring, System::nanoTime);
+    }
+
+    DatagramCipher(Keyring keyring, LongSupplier nanos) {
         this.keyring = keyring;
-        new SecureRandom().nextBytes(localSenderId);
+        this.nanos = nanos;
+        local = new Sender();
         keyring.onRemoval(removed -> keys.clear());
+    }
+
+    /** Takes a new sender ID, unless the current one is recent. Call this when datagrams seem not to arrive. */
+    public void renewSenderId() {
+        if (local.ageNanos() >= MIN_RENEWAL_INTERVAL.toNanos()) {
+            local = new Sender();
+        }
     }
 
     /** Encrypts a datagram with the primary key. Returns the input unchanged if outgoing encryption is disabled. */
@@ -60,16 +102,16 @@ public final class DatagramCipher {
             return plain;
         }
         GossipKey key = keyring.primary();
-        long sequence = nextSequence.getAndIncrement();
-        byte[] header = ByteArrays.of(MAGIC, localSenderId, key.id(), sequence);
-        byte[] sealed =
-                new Aead(key(ByteBuffer.wrap(localSenderId), key)).seal(sequence, header, plain, 0, plain.length);
+        Sender sender = local;
+        long sequence = sender.nextSequence();
+        byte[] header = ByteArrays.of(MAGIC, sender.id, key.id(), sequence);
+        byte[] sealed = new Aead(key(ByteBuffer.wrap(sender.id), key)).seal(sequence, header, plain, 0, plain.length);
         return ByteArrays.of(header, sealed);
     }
 
     /**
-     * Decrypts a datagram. Returns null if the datagram uses an unknown key, fails authentication, is a replay, or was
-     * sent by this process. An unencrypted datagram is returned unchanged if encryption is optional, and otherwise
+     * Decrypts a datagram. Returns null if the datagram uses an unknown key, fails authentication, is a replay, or has
+     * this process's sender ID. An unencrypted datagram is returned unchanged if encryption is optional, and otherwise
      * results in null.
      */
     public byte @Nullable [] open(byte[] datagram, int length) {
@@ -80,7 +122,7 @@ public final class DatagramCipher {
         byte[] sender = Arrays.copyOfRange(datagram, SENDER_ID_OFFSET, KEY_ID_OFFSET);
         GossipKey key = keyring.find(in.getLong(KEY_ID_OFFSET));
         long sequence = in.getLong(SEQUENCE_OFFSET);
-        if (key == null || Arrays.equals(sender, localSenderId)) {
+        if (key == null || Arrays.equals(sender, local.id)) {
             return null;
         }
         ByteBuffer senderId = ByteBuffer.wrap(sender);

@@ -1,34 +1,30 @@
 package registry.common.encryption;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.Arrays;
 
 /**
- * A sliding window for replay protection. It accepts each sequence number of a sender once, and rejects numbers that
- * are 64 or more behind the highest one.
+ * A sliding window for replay protection. It accepts each sequence number of a sender once, and rejects a number that
+ * 64 higher ones have overtaken. The numbers can have gaps.
  */
 final class ReplayWindow {
     private static final int WIDTH = 64;
 
+    /** The highest accepted numbers in ascending order, preceded by -1 while there are too few. */
     @GuardedBy("this")
-    private long highest = -1;
+    private final long[] accepted = new long[WIDTH];
 
-    private long seen; // Bit n is set if sequence number (highest - n) has been accepted.
+    ReplayWindow() {
+        Arrays.fill(accepted, -1);
+    }
 
     synchronized boolean tryAccept(long number) {
-        if (number < 0) {
+        int lower = -Arrays.binarySearch(accepted, number) - 1;
+        if (lower <= 0) {
             return false;
         }
-        long ahead = number - highest;
-        if (ahead > 0) {
-            seen = ahead >= WIDTH ? 1 : seen << ahead | 1;
-            highest = number;
-            return true;
-        }
-        long bit = -ahead;
-        if (bit >= WIDTH || (seen >>> bit & 1) != 0) {
-            return false;
-        }
-        seen |= 1L << bit;
+        System.arraycopy(accepted, 1, accepted, 0, lower - 1);
+        accepted[lower - 1] = number;
         return true;
     }
 }

@@ -4,9 +4,16 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.lang.reflect.Field;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class DatagramCipherTest {
@@ -59,6 +66,62 @@ class DatagramCipherTest {
         assertThat(receiver.open(heldBack, heldBack.length))
                 .as("outside the replay window")
                 .isNull();
+    }
+
+    @Test
+    void acceptsEachDatagramOnceInAnyOrderWithinTheWindow() throws IOException {
+        long seed = Long.getLong("registry.seed", 1);
+        var random = new Random(seed);
+        var sender = new DatagramCipher(keyring(ONE));
+        var receiver = new DatagramCipher(keyring(ONE));
+        List<byte[]> sent = new ArrayList<>();
+        for (int round = 0; round < 4; round++) {
+            var batch = new ArrayList<>(
+                    Stream.generate(() -> sender.seal(HEARTBEAT)).limit(64).toList());
+            Collections.shuffle(batch, random);
+            sent.addAll(batch);
+
+            assertThat(batch).as("seed %d", seed).allMatch(each -> receiver.open(each, each.length) != null);
+            assertThat(sent).as("seed %d", seed).allMatch(each -> receiver.open(each, each.length) == null);
+        }
+    }
+
+    @Test
+    void revertedSenderRepeatsNoNonceAndIsHeardAfterRenewal() throws Exception {
+        var nanos = new AtomicLong();
+        var sender = new DatagramCipher(keyring(ONE), nanos::get);
+        var receiver = new DatagramCipher(keyring(ONE));
+        long snapshotNanos = Duration.ofMinutes(1).toNanos();
+        Set<String> headers = new HashSet<>();
+        for (int second = 0; second < 100; second++) {
+            nanos.set(snapshotNanos + Duration.ofSeconds(second).toNanos());
+            byte[] sealed = sender.seal(HEARTBEAT);
+            headers.add(header(sealed));
+            receiver.open(sealed, sealed.length);
+        }
+
+        nanos.set(snapshotNanos + 1_000);
+        ((AtomicLong) field(field(sender, "local"), "lastSequence")).set(0);
+        byte[] reverted = sender.seal(HEARTBEAT);
+        assertThat(headers).doesNotContain(header(reverted));
+        assertThat(receiver.open(reverted, reverted.length)).isNull();
+
+        sender.renewSenderId();
+        byte[] renewed = sender.seal(HEARTBEAT);
+        assertThat(receiver.open(renewed, renewed.length)).isEqualTo(HEARTBEAT);
+        Object recent = field(sender, "local");
+        sender.renewSenderId();
+        assertThat(field(sender, "local")).as("renewals are rate-limited").isSameAs(recent);
+    }
+
+    private static String header(byte[] sealed) {
+        return new String(sealed, 0, DatagramCipher.OVERHEAD - Aead.TAG_BYTES, ISO_8859_1);
+    }
+
+    private static Object field(Object owner, String name) throws ReflectiveOperationException {
+        Field field = owner.getClass().getDeclaredField(name);
+        field.setAccessible(true);
+        return field.get(owner);
     }
 
     @Test

@@ -9,7 +9,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
@@ -20,6 +19,7 @@ import registry.common.encryption.Keyring;
 import registry.common.os.DurableFiles;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
+import registry.common.util.UniqueIds;
 
 /**
  * The coordinator of cluster-wide keyring operations. It broadcasts a request, and each member updates its local
@@ -64,7 +64,7 @@ public final class KeyringManager implements AutoCloseable {
             long attemptTimeoutMillis = keyring.isStrict() ? OPERATION_TIMEOUT_MILLIS / MAX_ATTEMPTS : 0;
             boolean allResponded = false;
             while (!allResponded && attempts-- > 0) {
-                var request = new KeyringRequest(UUID.randomUUID().toString(), op, key);
+                var request = new KeyringRequest(UniqueIds.next().toString(), op, key);
                 pendingRounds.put(request.round(), round);
                 if (keyring.isStrict() && !others.isEmpty()) {
                     broadcaster.accept(request);

@@ -218,7 +218,7 @@ class Dissemination {
     private boolean markSeen(GossipMessage message) {
         String id = message.broadcastId();
         MemberRecord originator = message.self();
-        return id != null && originator != null && seenBroadcasts.add(originator.process(), message.upMillis(), id);
+        return id != null && originator != null && seenBroadcasts.add(originator, message.upMillis(), id);
     }
 
     // Table comparisons (anti-entropy)

@@ -176,7 +176,12 @@ public final class GossipEventLoop extends Protocol {
         }
         UUID from = toProcessId(message.getSrc());
         try {
-            enqueue(decode(from, message), bytes);
+            ProtocolEvent event = decode(from, message);
+            GossipUdp udp = datagrams;
+            if (udp != null && event instanceof ProtocolEvent.Ping ping && ping.wantsAck()) {
+                udp.onTcpPing();
+            }
+            enqueue(event, bytes);
         } catch (RuntimeException e) {
             queueSpace.release(bytes);
             log.warn(

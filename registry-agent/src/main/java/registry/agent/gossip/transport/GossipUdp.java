@@ -65,6 +65,11 @@ public final class GossipUdp implements AutoCloseable {
         }
     }
 
+    /** Handles a TCP ping, which usually means that a member is missing this node's datagrams. */
+    void onTcpPing() {
+        cipher.renewSenderId();
+    }
+
     private void receive() {
         byte[] buffer = new byte[Datagram.MAX_BYTES + DatagramCipher.OVERHEAD + 1];
         var packet = new DatagramPacket(buffer, buffer.length);

@@ -24,6 +24,7 @@ import registry.common.acl.Authorizer;
 import registry.common.acl.Permission;
 import registry.common.acl.Resource;
 import registry.common.filter.BoundedRegex;
+import registry.common.util.UniqueIds;
 import registry.rpc.ApiResponse;
 import registry.rpc.RouteFlag;
 
@@ -97,7 +98,7 @@ record EventRoutes(AgentConfig config, Membership membership, LocalState local) 
         QueryString query = request.query();
         byte[] payload = request.body().length == 0 ? null : request.body();
         var event = new UserEvent(
-                UUID.randomUUID().toString(),
+                UniqueIds.next().toString(),
                 name,
                 payload,
                 validateRegex("node", query.first("node")),

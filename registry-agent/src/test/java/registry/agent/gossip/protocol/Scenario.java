@@ -28,6 +28,7 @@ import registry.common.identity.MembershipView.State;
  * <ul>
  *   <li>{@code kill}, {@code poweroff}, {@code start}, {@code freeze}, {@code thaw} and {@code leave} NODES apply that
  *       action to each node.
+ *   <li>{@code save} NODES takes a memory snapshot and kills the nodes. {@code revert} NODES resumes that snapshot.
  *   <li>{@code starve} NODES lets the nodes run only a tenth of the time, until {@code feed} NODES.
  *   <li>{@code slow} FACTOR NODES multiplies the nodes' {@link ProcessingCost}.
  *   <li>{@code replay} NODES delivers the nodes' most recent datagrams to other nodes again.
@@ -174,6 +175,8 @@ record Scenario(String text) {
             }
             case "freeze" -> simulation.freeze(machine);
             case "thaw" -> simulation.thaw(machine);
+            case "save" -> simulation.saveAndKill(machine);
+            case "revert" -> simulation.revert(machine);
             case "leave" -> simulation.leave(machine);
             case "replay" -> simulation.replay(machine);
             case "starve" -> {

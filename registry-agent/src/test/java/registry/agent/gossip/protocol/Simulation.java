@@ -119,6 +119,9 @@ final class Simulation {
         @Nullable
         Process process;
 
+        @Nullable
+        Process saved;
+
         boolean on = true;
         boolean refused;
         boolean starved;
@@ -419,6 +422,23 @@ final class Simulation {
             addTrace(machine + " resumes");
             machine.process.resume();
         }
+    }
+
+    /** Ends a host's process, but keeps its memory for {@link #revert}. */
+    void saveAndKill(Machine machine) {
+        machine.saved = machine.process;
+        kill(machine);
+    }
+
+    /** Replaces a host's process with the saved one. */
+    void revert(Machine machine) {
+        kill(machine);
+        Process saved = Objects.requireNonNull(machine.saved);
+        saved.connected.clear();
+        machine.process = saved;
+        machine.left = false;
+        addTrace(machine + " is reverted");
+        saved.resume();
     }
 
     void leave(Machine machine) {
