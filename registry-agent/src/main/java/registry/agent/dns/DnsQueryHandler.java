@@ -166,6 +166,8 @@ final class DnsQueryHandler {
         ResponseBuilder localResponse;
         try {
             localResponse = reverse == null ? null : answerReverse(question, reverse);
+        } catch (WouldBlockException e) {
+            throw WouldBlockException.REVERSE_LOOKUP;
         } catch (ApiException e) {
             // A recursor may know the address, but only the catalog could confirm an NXDOMAIN.
             localResponse = catalogFailure(question, e);

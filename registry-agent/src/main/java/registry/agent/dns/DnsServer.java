@@ -69,6 +69,13 @@ public final class DnsServer implements AutoCloseable {
     private volatile DnsQueryHandler nonBlockingHandler;
     private final ExecutorService virtualThreads = Executors.newVirtualThreadPerTaskExecutor();
     private final ClientQuota waitingQueries = MemoryBudget.AUXILIARY.newQuota();
+
+    /**
+     * The quota of reverse lookups, which can wait for the servers and then for a recursor. In {@link #waitingQueries},
+     * they would take the room that a blocked kind of query leaves for the other one.
+     */
+    private final ClientQuota waitingReverseLookups = MemoryBudget.AUXILIARY.newQuota();
+
     private final LogRateLimiter dropWarnings = new LogRateLimiter(Duration.ofSeconds(30));
     private final ConnectionLimiter<TcpConnection> connections = MemoryBudget.AUXILIARY.newLimiter(
             Math.min(MAX_CONNECTIONS, FileDescriptorLimit.share(1)), Integer.MAX_VALUE, TcpConnection::abort);
@@ -181,7 +188,8 @@ public final class DnsServer implements AutoCloseable {
         } catch (WouldBlockException e) {
             // A UDP source address can be forged, so the shares are by kind of query instead. An
             // unresponsive recursor then cannot block catalog queries.
-            ClientQuota.Permit permit = waitingQueries.tryAcquire(
+            ClientQuota quota = e == WouldBlockException.REVERSE_LOOKUP ? waitingReverseLookups : waitingQueries;
+            ClientQuota.Permit permit = quota.tryAcquire(
                     e == WouldBlockException.SLOW_QUERY ? "slow" : "catalog",
                     THREAD_BYTES + (long) BYTES_PER_PACKET_BYTE * question.packet().length);
             if (permit != null) {

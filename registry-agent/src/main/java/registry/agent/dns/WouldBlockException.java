@@ -10,6 +10,9 @@ final class WouldBlockException extends RuntimeException {
      */
     static final WouldBlockException SLOW_QUERY = new WouldBlockException();
 
+    /** The exception for a reverse lookup that must wait for the servers, and may then need a recursor. */
+    static final WouldBlockException REVERSE_LOOKUP = new WouldBlockException();
+
     private WouldBlockException() {
         super("query cannot be answered without blocking", null, false, false);
     }

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -42,6 +43,19 @@ class DnsCatalogCacheTest {
         assertThatThrownBy(() -> lookUp(cache, "unknown")).isInstanceOf(ApiException.class);
         token = "other";
         assertThatThrownBy(() -> lookUp(cache, "db")).isInstanceOf(ApiException.class);
+    }
+
+    @Test
+    void reverseLookupsEvictNoService() {
+        DnsCatalogCache cache = warmCache(false, "use_cache = true");
+        for (int i = 0; i < 300; i++) {
+            var name = DnsNames.ofValid("%d.%d.1.10.in-addr.arpa.".formatted(i % 200, i / 200));
+            cache.serviceAddresses(Objects.requireNonNull(DnsNames.reverse(DnsNames.labels(name))));
+        }
+
+        isReachable = false;
+
+        assertThat(lookUp(cache, "db")).hasSize(1);
     }
 
     @ParameterizedTest

@@ -50,6 +50,7 @@ import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.acl.AclEndpoint;
+import registry.server.health.UiEndpoint;
 
 /** Tests of the DNS server over real sockets. */
 class DnsServerTest {
@@ -378,9 +379,43 @@ class DnsServerTest {
                         .containsExactly("10.0.0.1"));
     }
 
+    @Test
+    void blockedReverseLookupsStarveNoOtherQueries() throws Exception {
+        int other = start(", \"domain\": \"other\"", new StubCatalog().node("b", "10.0.0.2", Map.of()));
+        StubCatalog catalog = catalog();
+        var waiting = new AtomicInteger();
+        var servers = new ServerClient() {
+            @Override
+            public ApiResponse call(ServerRequest request) throws InterruptedException {
+                if (request.route().equals(UiEndpoint.NODES)) {
+                    waiting.incrementAndGet();
+                    new CountDownLatch(1).await();
+                }
+                return catalog.call(request);
+            }
+
+            // Ignore the timeout, which would free the quota.
+            @Override
+            public ApiResponse call(ServerRequest request, Duration timeout) throws InterruptedException {
+                return call(request);
+            }
+        };
+        int port = start(", \"recursors\": [\"127.0.0.1:%d\"]".formatted(other), servers);
+
+        exhaustQuota(port, waiting, DnsQueryHandlerTest.query("1.2.0.192.in-addr.arpa.", Type.PTR));
+
+        await().ignoreExceptions().untilAsserted(() -> {
+            assertThat(answers(query(port, false, "a.node.consul.", Type.A))).containsExactly("10.0.0.1");
+            assertThat(answers(query(port, false, "b.node.other.", Type.A))).containsExactly("10.0.0.2");
+        });
+    }
+
     private static void exhaustCatalogQuota(int port, AtomicInteger waiting) throws Exception {
-        byte[] question =
-                DnsQueryHandlerTest.query("web.service.consul.", Type.A).toWire();
+        exhaustQuota(port, waiting, DnsQueryHandlerTest.query("web.service.consul.", Type.A));
+    }
+
+    private static void exhaustQuota(int port, AtomicInteger waiting, Message query) throws Exception {
+        byte[] question = query.toWire();
         var address = new InetSocketAddress("127.0.0.1", port);
         try (var client = new DatagramSocket()) {
             // The quota is exhausted when further queries no longer reach the servers.
