@@ -39,7 +39,7 @@ final class CommandSource implements AddressSource {
             Thread errorReader = errors.startReading(process.getErrorStream());
             Thread outputReader = output.startReading(process.getInputStream());
             process.waitFor();
-            Subprocesses.killBackgroundProcesses(process);
+            Subprocesses.killBackgroundProcesses(command, process);
             Subprocesses.awaitOutput(outputReader, process.getInputStream());
             Subprocesses.awaitOutput(errorReader, process.getErrorStream());
         } catch (InterruptedException e) {

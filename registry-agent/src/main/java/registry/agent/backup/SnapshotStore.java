@@ -225,7 +225,8 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         var output = new OutputTail(MAX_OUTPUT_BYTES);
         OptionalInt exit;
         try {
-            exit = Subprocesses.run(List.of(config.command()), Subprocesses.inNewGroup(args), timeout, output);
+            exit = Subprocesses.runWithBackgroundProcesses(
+                    List.of(config.command()), Subprocesses.inNewGroup(args), timeout, output);
         } catch (IOException e) {
             throw new CommandException(String.valueOf(e.getMessage()));
         }

@@ -188,6 +188,16 @@ class SnapshotSchedulerTest {
     }
 
     @Test
+    void keepsSnapshotUntilBackgroundUploadHasEnded() throws Exception {
+        Path copy = dir.resolve("away");
+        String upload = "(sleep 1.2; cp \"$SNAPSHOT_FILE\" %s) >/dev/null 2>&1 &".formatted(copy);
+
+        store(1, null, upload).save(out -> out.write(archive), clock.now());
+
+        assertThat(copy).hasBinaryContent(archive);
+    }
+
+    @Test
     void retriesOfFailingCommandKeepOneFilePerInterval() throws Exception {
         Path kept = dir.resolve("kept");
         SnapshotStore failing = store(5, kept, "exit 3");

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.concurrent.FutureTask;
@@ -18,9 +19,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.agent.CapturedLog;
 import registry.agent.autojoin.AutoJoinEntry;
 import registry.agent.watch.ScriptWatchHandler;
 import registry.api.json.Json;
+import registry.common.os.OutputTail;
+import registry.common.os.Subprocesses;
 
 /** Tests which background processes of a check, an {@code exec=} entry and a watch handler outlive their script. */
 class BackgroundProcessesTest {
@@ -59,6 +63,56 @@ class BackgroundProcessesTest {
         }
 
         await().until(() -> running().isEmpty());
+    }
+
+    @Test
+    void logsOneWarningForEachCommandWhoseProcessesAreKilled() throws Exception {
+        try (var log = new CapturedLog(Subprocesses.class)) {
+            check("true");
+            check(hang + " & # SECRET");
+            check(hang + " & # SECRET");
+
+            assertThat(log.messages())
+                    .singleElement()
+                    .asString()
+                    .contains("setsid", "command=sh")
+                    .doesNotContain("SECRET");
+        }
+    }
+
+    @Test
+    void awaitedBackgroundProcessOutlivesGracePeriodAndKeepsItsOutput() throws Exception {
+        var output = new OutputTail(4096);
+
+        assertThat(runWithBackground("(echo 1; sleep 1.2; echo 2; sleep 0.1; echo 3) & exit 7", TIMEOUT, output))
+                .hasValue(7);
+
+        assertThat(output.text()).isEqualTo("1\n2\n3\n");
+    }
+
+    @Test
+    void awaitedBackgroundProcessIsKilledAtTimeout() throws Exception {
+        assertThat(runWithBackground(hang + " >/dev/null 2>&1 &", Duration.ofMillis(300), new OutputTail(4096)))
+                .isEmpty();
+
+        await().until(() -> running().isEmpty());
+    }
+
+    @Test
+    void daemonIsNotAwaited() throws Exception {
+        assertThat(runWithBackground("setsid " + hang + " &" + untilStarted(1), TIMEOUT, new OutputTail(4096)))
+                .hasValue(0);
+
+        assertThat(running()).hasSize(1);
+    }
+
+    /** The daemon never reaps its child, which has stayed in the session. */
+    @Test
+    void zombieIsNotAwaited() throws Exception {
+        String daemon = "(sleep 0.3 & exec setsid %s) >/dev/null 2>&1 &".formatted(hang);
+
+        assertThat(runWithBackground(daemon + untilStarted(1), TIMEOUT, new OutputTail(4096)))
+                .hasValue(0);
     }
 
     @Test
@@ -129,6 +183,12 @@ class BackgroundProcessesTest {
 
     private static CheckResult check(String script) throws InterruptedException {
         return ScriptCheck.run(List.of("sh", "-c", script), TIMEOUT, 4096);
+    }
+
+    private static OptionalInt runWithBackground(String script, Duration timeout, OutputTail output)
+            throws IOException, InterruptedException {
+        List<String> args = List.of("sh", "-c", script);
+        return Subprocesses.runWithBackgroundProcesses(args, Subprocesses.inNewGroup(args), timeout, output);
     }
 
     private static boolean handle(String script) throws IOException, InterruptedException {

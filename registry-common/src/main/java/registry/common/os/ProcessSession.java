@@ -18,9 +18,15 @@ import java.util.Objects;
 record ProcessSession(long leaderPid) {
     private static final MethodHandle GETSID = Libc.function("getsid", JAVA_INT, JAVA_INT);
 
-    boolean isEmpty() {
+    /** Returns whether any member has not exited. Zombies stay forever in a container without an init process. */
+    boolean isRunning() {
         // A scan can miss a member that forks and exits. The test of the group is atomic.
-        return !Signal.NULL.send(-leaderPid) && members().isEmpty();
+        boolean hasGroup = Signal.NULL.send(-leaderPid);
+        List<ProcessHandle> members = members();
+        if (members.isEmpty()) {
+            return hasGroup;
+        }
+        return members.stream().anyMatch(Survivors::isRunning) || !members.equals(members());
     }
 
     /** Sends SIGKILL to all members, and returns those that had not been reaped immediately afterward. */

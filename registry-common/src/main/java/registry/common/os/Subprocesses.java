@@ -9,7 +9,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalInt;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Starts and kills the commands that users configure. If {@code setsid} is available, a command runs in a new
@@ -19,6 +24,7 @@ import java.util.stream.Stream;
  * command line, without any parts that change from run to run.
  */
 public final class Subprocesses {
+    private static final Logger log = LoggerFactory.getLogger(Subprocesses.class);
     private static final File DEV_NULL = new File("/dev/null");
 
     /**
@@ -36,7 +42,13 @@ public final class Subprocesses {
      */
     private static final Duration BACKGROUND_EXIT_TIMEOUT = Duration.ofSeconds(1);
 
-    private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
+    private static final Duration MIN_POLL_INTERVAL = Duration.ofMillis(20);
+    private static final Duration MAX_POLL_INTERVAL = Duration.ofSeconds(1);
+
+    private static final int MAX_WARNED_COMMANDS = 1_000;
+
+    /** The hash codes of the keys of the commands whose killed background processes have been logged. */
+    private static final Set<Integer> WARNED_COMMANDS = ConcurrentHashMap.newKeySet();
 
     /** Static, because processes outlive the check or configuration that started them. */
     private static final Survivors SURVIVORS = new Survivors();
@@ -57,17 +69,58 @@ public final class Subprocesses {
             throws IOException, InterruptedException {
         SURVIVORS.requireNone(key, timeout);
         Process process = DiskIo.call(command.redirectErrorStream(true)::start);
-        long startNanos = System.nanoTime();
-        Thread reader = output.startReading(process.getInputStream());
-        try {
+        return supervise(key, process, process.getInputStream(), output, () -> {
             boolean hasExited = process.waitFor(timeout);
             if (hasExited) {
-                killBackgroundProcesses(process);
-            } else {
+                killBackgroundProcesses(key, process);
+            }
+            return hasExited;
+        });
+    }
+
+    /**
+     * Runs a command like {@link #run}, but also waits for its background processes, which count toward the timeout.
+     * Their exit status is unknown.
+     */
+    public static OptionalInt runWithBackgroundProcesses(
+            List<String> key, ProcessBuilder command, Duration timeout, OutputTail output)
+            throws IOException, InterruptedException {
+        SURVIVORS.requireNone(key, timeout);
+        // The JDK closes the pipe of a process that exits, so a background process that writes to it would get SIGPIPE.
+        var relay = new ProcessBuilder("cat").redirectErrorStream(true);
+        List<Process> pipeline =
+                DiskIo.call(() -> ProcessBuilder.startPipeline(List.of(command.redirectErrorStream(true), relay)));
+        Process process = pipeline.getFirst();
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
+        try {
+            return supervise(
+                    key,
+                    process,
+                    pipeline.getLast().getInputStream(),
+                    output,
+                    () -> process.waitFor(timeout) && awaitSession(process, deadlineNanos));
+        } finally {
+            pipeline.getLast().destroyForcibly();
+        }
+    }
+
+    private interface Completion {
+        /** Waits for a command, and returns false if it has timed out. */
+        boolean await() throws InterruptedException;
+    }
+
+    private static OptionalInt supervise(
+            List<String> key, Process process, InputStream pipe, OutputTail output, Completion completion)
+            throws IOException, InterruptedException {
+        long startNanos = System.nanoTime();
+        Thread reader = output.startReading(pipe);
+        try {
+            boolean isComplete = completion.await();
+            if (!isComplete) {
                 kill(key, process, startNanos);
             }
-            awaitOutput(reader, process.getInputStream());
-            return hasExited ? OptionalInt.of(process.exitValue()) : OptionalInt.empty();
+            awaitOutput(reader, pipe);
+            return isComplete ? OptionalInt.of(process.exitValue()) : OptionalInt.empty();
         } catch (InterruptedException e) {
             kill(key, process, startNanos);
             throw e;
@@ -140,18 +193,43 @@ public final class Subprocesses {
 
     /**
      * Waits up to a second for the session of an exited command to become empty, and then kills its remaining members.
-     * The end of the output does not show that they are gone, because the JDK closes the pipe of a process that exits.
+     * Logs a warning the first time that this happens to a command. The end of the output does not show that they are
+     * gone, because the JDK closes the pipe of a process that exits.
      */
-    public static void killBackgroundProcesses(Process exited) throws InterruptedException {
-        var session = new ProcessSession(exited.pid());
-        long deadlineNanos = System.nanoTime() + BACKGROUND_EXIT_TIMEOUT.toNanos();
-        while (!session.isEmpty()) {
-            if (System.nanoTime() - deadlineNanos >= 0) {
-                session.kill();
-                return;
-            }
-            Thread.sleep(POLL_INTERVAL);
+    public static void killBackgroundProcesses(List<String> key, Process exited) throws InterruptedException {
+        if (awaitSession(exited, System.nanoTime() + BACKGROUND_EXIT_TIMEOUT.toNanos())) {
+            return;
         }
+        var session = new ProcessSession(exited.pid());
+        if (WARNED_COMMANDS.size() < MAX_WARNED_COMMANDS && WARNED_COMMANDS.add(key.hashCode())) {
+            // Arguments may contain secrets.
+            List<String> executables = session.members().stream()
+                    .flatMap(member -> member.info().command().stream())
+                    .distinct()
+                    .toList();
+            log.warn(
+                    "killed the background processes of a command that has exited. To keep one running, start it with "
+                            + "\"setsid COMMAND >/dev/null 2>&1 &\": command={} killed={}",
+                    key.getFirst(),
+                    String.join(",", executables));
+        }
+        session.kill();
+    }
+
+    /** Waits until no process of an exited command's session is running. Returns false at the deadline. */
+    private static boolean awaitSession(Process exited, long deadlineNanos) throws InterruptedException {
+        var session = new ProcessSession(exited.pid());
+        long startNanos = System.nanoTime();
+        while (session.isRunning()) {
+            long nowNanos = System.nanoTime();
+            if (nowNanos - deadlineNanos >= 0) {
+                return false;
+            }
+            // Each poll scans all processes, so a long wait polls less often.
+            TimeUnit.NANOSECONDS.sleep(
+                    Math.clamp((nowNanos - startNanos) / 10, MIN_POLL_INTERVAL.toNanos(), MAX_POLL_INTERVAL.toNanos()));
+        }
+        return true;
     }
 
     /**

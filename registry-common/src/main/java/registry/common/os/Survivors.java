@@ -86,7 +86,7 @@ final class Survivors {
         throw new StillRunningException(pids);
     }
 
-    private static boolean isRunning(ProcessHandle process) {
+    static boolean isRunning(ProcessHandle process) {
         // isAlive detects a reused PID, but is true for a zombie.
         return process.isAlive()
                 && ProcessStat.of(process.pid())
