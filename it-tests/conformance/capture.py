@@ -2067,9 +2067,15 @@ def index_movements(steps):
     return out
 
 
+# The outputs of a check that was added to an existing instance or node and has not run yet. Consul's is empty.
+NO_RESULT = ('No result yet.', 'Waiting for the first result.')
+
+
 def cmp(a, b, path, out, key=None):
     if key in VOLATILE or (key == 'Status' and VARYING):
         if key == 'Output' and not VARYING and isinstance(a, str) and isinstance(b, str) and bool(a) != bool(b):
+            if (a or b).startswith(NO_RESULT):
+                return
             out.append('%s: %.80r != %.80r' % (path, a, b))
         if type(a) is not type(b) and not (isinstance(a, (int, float)) and isinstance(b, (int, float))):
             out.append('%s: type %s != %s' % (path, type(a).__name__, type(b).__name__))

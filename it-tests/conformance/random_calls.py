@@ -515,7 +515,7 @@ def comparable(text):
             # These lists are ordered by random IDs, so sort them by the normalized IDs.
             has_ids = members and all(isinstance(each, dict) and str(each.get('ID')).startswith('id-') for each in members)
             return sorted(members, key=lambda each: each['ID']) if has_ids else members
-        return part
+        return '' if isinstance(part, str) and part.startswith(capture.NO_RESULT) else part
 
     return replace(value)
 

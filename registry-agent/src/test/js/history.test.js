@@ -77,6 +77,15 @@ test('statusPeriods covers only the time in which an instance was registered', (
     );
 });
 
+test('statusPeriods shows no failure for a check without a result', () => {
+    const Output = 'No result yet. The check is new, or its TTL lapsed while the agent was down.';
+    const silent = [{CheckID: 'ttl', Status: 'critical', Output}];
+    assert.deepEqual(spans(statusPeriods([registration(10)], silent, 40)), ['10-40 passing']);
+
+    const changes = [change(20, 'ttl', '', 'warning'), registration(10)];
+    assert.deepEqual(spans(statusPeriods(changes, silent, 40)), ['20-40 warning', '10-20 passing']);
+});
+
 test('statePeriods shows a failure without instances, but not a healthy state', () => {
     const changes = [stateChange(40, 'down', 'healthy'), stateChange(20, 'healthy', 'down')];
     const instances = [{start: 45, end: 60}, {start: 5, end: 15}, {start: 10, end: 20}];

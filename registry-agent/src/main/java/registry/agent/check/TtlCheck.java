@@ -2,6 +2,7 @@ package registry.agent.check;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.time.Duration;
+import registry.api.HealthCheck;
 import registry.common.task.Clock;
 
 /**
@@ -30,7 +31,7 @@ public final class TtlCheck implements CheckScheduler.Job {
     private boolean stopped;
 
     /**
-     * Creates a check whose TTL starts with the first call to {@link #reset}.
+     * Creates a check whose TTL starts with the first call to {@link #reset} or {@link #expireAfter}.
      *
      * @param onExpired the callback for each expiry, which runs on the timer thread and must not block
      */
@@ -44,7 +45,7 @@ public final class TtlCheck implements CheckScheduler.Job {
     /** Returns the critical result for an expired TTL, including the last output if there was any. */
     public static CheckResult expiredResult(String lastOutput) {
         return CheckResult.critical(
-                lastOutput.isEmpty()
+                lastOutput.isEmpty() || lastOutput.equals(HealthCheck.SILENT_OUTPUT)
                         ? EXPIRED_OUTPUT
                         : EXPIRED_OUTPUT + " (last output before timeout follows): " + lastOutput);
     }
@@ -55,10 +56,15 @@ public final class TtlCheck implements CheckScheduler.Job {
     }
 
     /** Restarts the TTL. */
-    public synchronized void reset() {
-        deadline = clock.nanos() + ttl.toNanos();
+    public void reset() {
+        expireAfter(ttl);
+    }
+
+    /** Sets the time until the expiry. The new deadline must not be earlier than the current one. */
+    public synchronized void expireAfter(Duration remaining) {
+        deadline = clock.nanos() + remaining.toNanos();
         if (!armed && !stopped) {
-            arm(ttl);
+            arm(remaining);
         }
     }
 

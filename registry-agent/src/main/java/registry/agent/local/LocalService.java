@@ -21,6 +21,9 @@ final class LocalService {
      */
     AgentService view;
 
+    /** Whether the change in progress is the first to register this ID. See {@link AddedChecks}. */
+    boolean isNew = true;
+
     private @Nullable AgentService hashed;
 
     /** The charge in {@link LocalMemory}, or 0 until it is needed. */

@@ -45,6 +45,7 @@ record ProblemText(
     private static final List<Map.Entry<String, Pattern>> CAUSES = List.of(
             entry("TTL expired", "^TTL expired"),
             entry("no result since the node returned", Pattern.quote(HealthCheck.OUTDATED_OUTPUT)),
+            entry("no result yet", Pattern.quote(HealthCheck.SILENT_OUTPUT)),
             entry(
                     "configuration not loaded",
                     "HAProxy.* (rejected|not load)|reload HAProxy manually|\\[ALERT]|parsing \\["),

@@ -533,8 +533,7 @@ class LocalStateTest {
         open(NO_DEFINITIONS);
 
         assertThat(status("a")).isEqualTo("critical");
-        assertThat(state.checks().get("a").output())
-                .isEqualTo("TTL expired (last output before timeout follows): fine");
+        assertThat(state.checks().get("a").isSilent()).isTrue();
     }
 
     @Test

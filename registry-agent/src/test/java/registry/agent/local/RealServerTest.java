@@ -14,10 +14,13 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.SingleServer;
 import registry.agent.check.CheckDefinition;
 import registry.agent.check.Checks;
@@ -25,6 +28,8 @@ import registry.agent.config.AgentConfig.Definitions;
 import registry.agent.config.ServiceDefinition;
 import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
+import registry.api.CheckStatus;
+import registry.api.HealthChange;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
@@ -83,6 +88,31 @@ class RealServerTest {
     void close() throws Exception {
         state.close();
         single.close();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"PASSING, >passing", "CRITICAL, >critical"})
+    void historyOfAddedCheckStartsWithItsFirstResult(CheckStatus result, String change) throws Exception {
+        awaitWakeUp().until(() -> status("t").equals("passing"));
+        state.addCheck(ALLOW_ALL, Checks.onService(Checks.ttl("added", Duration.ofHours(1)), "web"));
+        awaitWakeUp().until(() -> status("added").equals("critical"));
+        assertThat(historyOf("added")).isEmpty();
+
+        state.updateTtl(ALLOW_ALL, "added", result, "");
+
+        awaitWakeUp().untilAsserted(() -> assertThat(historyOf("added")).containsExactly(change));
+        assertThat(status("added")).isEqualTo(result.toString());
+    }
+
+    private List<String> historyOf(String checkId) throws InterruptedException {
+        RpcRoute history = HealthEndpoint.ROUTES.stream()
+                .filter(route -> route.path().equals("/v1/health/history"))
+                .findFirst()
+                .orElseThrow();
+        return Stream.of(Json.read(query(history).body(), HealthChange[].class))
+                .filter(change -> change.checkId().equals(checkId))
+                .map(change -> change.from() + ">" + change.to())
+                .toList();
     }
 
     @Test

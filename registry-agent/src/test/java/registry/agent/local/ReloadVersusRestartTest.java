@@ -121,7 +121,9 @@ class ReloadVersusRestartTest {
         assertThat(describe(agent.state)).isEqualTo(describe(restarted.state));
         assertThat(agent.state.checks().values())
                 .as("each result is from the check's own service")
-                .allMatch(check -> check.output().isEmpty() || check.output().equals(owner(check)));
+                .allMatch(check -> storedOutput(check).isEmpty()
+                        || check.isSilent()
+                        || check.output().equals(owner(check)));
 
         var checks = agent.state.checks();
         agent.state.reload(files);
@@ -234,8 +236,12 @@ class ReloadVersusRestartTest {
                         c.name(),
                         c.notes(),
                         c.status(),
-                        c.output()));
+                        storedOutput(c)));
         return Stream.concat(services, checks).sorted().toList();
+    }
+
+    private static String storedOutput(HealthCheck check) {
+        return check.output().equals(LocalCheck.INITIAL_OUTPUT) ? "" : check.output();
     }
 
     private <T> T pick(List<T> values) {

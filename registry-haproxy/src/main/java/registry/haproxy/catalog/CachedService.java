@@ -297,6 +297,13 @@ final class CachedService {
                 .map(instance -> instance.server.endpoint());
     }
 
+    /** Returns the healthy and draining instances, without the former addresses of host names. */
+    Stream<DesiredServer> current() {
+        return known.values().stream()
+                .filter(instance -> instance.leftAt == null && !instance.server.isFormerAddress())
+                .map(instance -> instance.server);
+    }
+
     /** Returns whether the kept instances give way to a backup. After a loss of data, they are probably healthy. */
     boolean yieldsToBackup(ServiceConfig config) {
         return emptySince != null && config.retention().dropsCritical() && index != DATA_LOST_INDEX;

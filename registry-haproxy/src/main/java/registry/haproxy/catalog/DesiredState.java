@@ -253,6 +253,16 @@ public final class DesiredState {
         return entryFor(service).lastKnown(clock.now());
     }
 
+    /**
+     * Returns the healthy and draining instances. Until an edited service has a response of its own, these are the
+     * instances of its other versions.
+     */
+    synchronized List<DesiredServer> currentInstances(ServiceConfig service) {
+        CachedService cached = entryFor(service);
+        List<CachedService> sources = cached.isKnown() ? List.of(cached) : entriesOf(service.key());
+        return sources.stream().flatMap(CachedService::current).toList();
+    }
+
     synchronized boolean isLocalWithFailover(ServiceConfig service) {
         return entryFor(service).isLocalWithFailover();
     }

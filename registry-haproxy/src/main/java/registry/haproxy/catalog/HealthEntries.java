@@ -59,7 +59,8 @@ record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
     }
 
     /**
-     * Parses a response. Of each check, only the ID, the status and {@link HealthCheck#isOutdated} are kept.
+     * Parses a response. Of each check, only the ID, the status and an output that
+     * {@linkplain HealthCheck#marksMissingResult marks a missing result} are kept.
      *
      * @throws IOException if the body is not a JSON array, or is too large
      */
@@ -112,7 +113,7 @@ record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
         return parser.hasToken(JsonToken.VALUE_STRING)
                 && "Output".equals(parser.currentName())
                 && isInCheck(parser.getParsingContext())
-                && !HealthCheck.marksOutdatedResult(parser.getText());
+                && !HealthCheck.marksMissingResult(parser.getText());
     }
 
     private static boolean isInCheck(JsonStreamContext field) {

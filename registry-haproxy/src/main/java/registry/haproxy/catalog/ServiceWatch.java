@@ -72,6 +72,10 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private int agentIndex;
     private boolean empty;
     private boolean isDenied;
+
+    /** Whether silent local instances keep a service with {@code datacenter: any} from failing over. */
+    private boolean staysLocal;
+
     private List<SkippedInstance> skipped = List.of();
 
     /**
@@ -180,23 +184,30 @@ final class ServiceWatch implements Runnable, AutoCloseable {
      */
     private long query(RegistryClient client) throws IOException, InterruptedException {
         String path = CatalogWatches.path(service);
-        String waitParameter = (path.contains("?") ? "&" : "?") + "wait=" + GoDuration.format(wait);
-        String target = path + waitParameter + "&index=" + Long.toUnsignedString(cursor.index());
-        Duration timeout = cursor.index() == 0
-                ? REQUEST_TIMEOUT
-                : wait.multipliedBy(17).dividedBy(16).plus(TIMEOUT_MARGIN);
-        RegistryClient.Response response;
-        try {
-            response = client.get(target, timeout);
-        } catch (SocketTimeoutException e) {
-            throw new IOException("request timed out after " + GoDuration.format(timeout), e);
+        String localPath = path.replace("dc=" + AnyDatacenter.NAME, "dc=");
+        if (staysLocal) {
+            // The query of all datacenters is not woken by the end of the silence.
+            staysLocal = false;
+            var _ = get(client, localPath, AnyDatacenter.raftIndex(cursor.index()));
+            return 0;
         }
-        if (response.status() == 500 && desired.isLocalWithFailover(service)) {
-            // The query fails if there is no usable local instance and another datacenter is
-            // unreachable. The local instances must still be drained or removed.
-            String localPath = path.replace("dc=" + AnyDatacenter.NAME, "dc=");
+        RegistryClient.Response response = get(client, path, cursor.index());
+        boolean hasFailed = response.status() == 500;
+        if (desired.isLocalWithFailover(service) && (hasFailed || AnyDatacenter.code(indexOf(response)) != 0)) {
+            // The agent fails over even if the local instances are only silent. The query fails if
+            // another datacenter is unreachable, and the local instances must still be drained or removed.
             RegistryClient.Response local = client.get(localPath, REQUEST_TIMEOUT);
-            apply(client, localPath, local, AnyDatacenter.index(indexOf(local), 0));
+            long localIndex = AnyDatacenter.index(indexOf(local), 0);
+            boolean isServed = classify(HealthEntries.parse(local.body()), resolver.addresses())
+                    .hasHealthy();
+            if (hasFailed || isServed) {
+                apply(client, localPath, local, localIndex);
+            }
+            if (isServed) {
+                staysLocal = true;
+                desired.recordSuccess(service);
+                return localIndex;
+            }
         }
         long responseIndex = indexOf(response);
         apply(client, path, response, responseIndex);
@@ -205,6 +216,20 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             log.info("service query recovered: service={} agent={}", service.key(), client.agent());
         }
         return responseIndex;
+    }
+
+    /** Sends a query that blocks until the result's index exceeds {@code index}, unless that is 0. */
+    private RegistryClient.Response get(RegistryClient client, String path, long index)
+            throws IOException, InterruptedException {
+        String waitParameter = (path.contains("?") ? "&" : "?") + "wait=" + GoDuration.format(wait);
+        Duration timeout = index == 0
+                ? REQUEST_TIMEOUT
+                : wait.multipliedBy(17).dividedBy(16).plus(TIMEOUT_MARGIN);
+        try {
+            return client.get(path + waitParameter + "&index=" + Long.toUnsignedString(index), timeout);
+        } catch (SocketTimeoutException e) {
+            throw new IOException("request timed out after " + GoDuration.format(timeout), e);
+        }
     }
 
     /**
@@ -228,7 +253,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
                 service.addressing().hostnames() ? HealthResponse.hostnames(entries, service) : Set.of();
         // An instance counts as healthy only when its name is resolved.
         resolver.track(hostnames);
-        HealthResponse health = HealthResponse.of(entries, service, resolver.addresses());
+        HealthResponse health = classify(entries, resolver.addresses());
         HealthEntries unfiltered = HealthEntries.NONE;
         String unfilteredPath = SELECTOR_PARAMETERS.matcher(path).replaceAll("");
         if (health.instances().isEmpty() && health.failing().isEmpty() && !unfilteredPath.equals(path)) {
@@ -252,13 +277,17 @@ final class ServiceWatch implements Runnable, AutoCloseable {
         if (service.addressing().hostnames()) {
             replaceResponse(new Response(entries, unfiltered, responseIndex), hostnames);
         } else {
-            publish(health.withUnselected(HealthResponse.of(unfiltered, service, Map.of())), responseIndex);
+            publish(health.withUnselected(classify(unfiltered, Map.of())), responseIndex);
         }
         if (isEmpty && isFiltered) {
             // The response is valid for the known instances, so a former primary has been removed.
             // Its replacement may be among the hidden ones.
             throw new IOException(READ_DENIED);
         }
+    }
+
+    private HealthResponse classify(HealthEntries entries, Map<String, HostAddresses> resolved) {
+        return HealthResponse.of(entries, service, resolved, desired.currentInstances(service));
     }
 
     /**
@@ -315,8 +344,8 @@ final class ServiceWatch implements Runnable, AutoCloseable {
     private synchronized void republish() {
         if (lastResponse != null) {
             Map<String, HostAddresses> resolved = resolver.addresses();
-            HealthResponse health = HealthResponse.of(lastResponse.entries(), service, resolved);
-            HealthResponse all = HealthResponse.of(lastResponse.unfiltered(), service, resolved);
+            HealthResponse health = classify(lastResponse.entries(), resolved);
+            HealthResponse all = classify(lastResponse.unfiltered(), resolved);
             desired.setResolved(service, resolved);
             publish(health.withUnselected(all), lastResponse.index());
         }

@@ -41,7 +41,8 @@ class HealthResponseTest {
                         "db.example",
                         HostAddresses.of(List.of(InetAddress.ofLiteral("10.0.0.7"))),
                         "any.example",
-                        HostAddresses.of(List.of(InetAddress.ofLiteral("0.0.0.0")))));
+                        HostAddresses.of(List.of(InetAddress.ofLiteral("0.0.0.0")))),
+                List.of());
     }
 
     private static String entry(String id, String address, String port, String extra) {
@@ -363,7 +364,7 @@ class HealthResponseTest {
         Map<String, HostAddresses> resolved = Map.of("db.example", addresses);
 
         HealthResponse all =
-                HealthResponse.of(entries, config("hostnames: true").services().getFirst(), resolved);
+                HealthResponse.of(entries, config("hostnames: true").services().getFirst(), resolved, List.of());
         assertThat(all.instances())
                 .extracting(server -> server.endpoint() + " " + server.weight())
                 .containsExactly("10.0.0.1:80 0", "10.0.0.2:80 1", "10.0.0.3:80 1");
@@ -373,7 +374,8 @@ class HealthResponseTest {
                                 config("hostnames: true\nsingle_writer: true")
                                         .services()
                                         .getFirst(),
-                                resolved)
+                                resolved,
+                                List.of())
                         .instances())
                 .extracting(server -> server.endpoint().toString())
                 .containsExactly("10.0.0.2:80");

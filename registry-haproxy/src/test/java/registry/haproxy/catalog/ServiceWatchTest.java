@@ -375,6 +375,39 @@ class ServiceWatchTest {
     }
 
     @Test
+    void silentLocalInstancePreventsFailoverUntilItsCheckFails() throws IOException {
+        service = service("datacenter: any");
+        var local = new AtomicReference<>(new Reply(200, 5, SilentInstanceTest.body("a=passing")));
+        Queue<List<String>> served = new ConcurrentLinkedQueue<>();
+        startWatch(Duration.ofSeconds(30), agent(uri -> {
+            Reply reply = local.get();
+            if (!uri.contains("dc=any")) {
+                queries.add(uri);
+                served.add(servedNames());
+                return reply;
+            }
+            return reply.index() == 5
+                    ? new Reply(200, AnyDatacenter.index(5, 0), reply.body())
+                    : new Reply(200, AnyDatacenter.index(9, 1), instance(""));
+        }));
+        await().until(() -> servedNames().equals(List.of("n/a")));
+
+        local.set(new Reply(200, 6, SilentInstanceTest.body("a=silent")));
+        await().until(() ->
+                queries.stream().filter(uri -> uri.endsWith("index=6")).count() > 1);
+        assertThat(served).containsOnly(List.of("n/a"));
+
+        local.set(new Reply(200, 7, SilentInstanceTest.body("a=critical")));
+        await().until(() -> servedNames().equals(List.of("n/w")));
+    }
+
+    private List<String> servedNames() {
+        return desired.view(service).instances().stream()
+                .map(DesiredServer::name)
+                .toList();
+    }
+
+    @Test
     void failsOverWhenAgentIsDown() throws IOException {
         // A bound socket that does not listen refuses connections, and keeps other tests from taking the port.
         var socket = new Socket();

@@ -7,8 +7,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.HealthCheck;
 import registry.api.json.Json;
 import registry.server.TestServer;
 
@@ -98,6 +102,35 @@ class HealthHistoryTest {
                         "n1/_service_maintenance:web-1 critical> ",
                         "n1/_service_maintenance:web-1 >critical new disk",
                         "n1/web-1 >passing ");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            silent                                 | ''
+            silent passing                         | >passing
+            silent end critical passing            | >critical critical>passing
+            silent removed                         | ''
+            critical passing silent passing        | >critical critical>passing
+            critical passing silent end critical   | >critical critical>passing passing>critical
+            warning silent removed                 | >warning warning>
+            critical silent end critical           | >critical
+            critical silent passing                | >critical critical>passing
+            critical deregistered silent passing   | >critical >passing
+            """)
+    void recordsResultsButNotSilence(String steps, String expected) {
+        for (String step : steps.split(" ", -1)) {
+            switch (step) {
+                case "silent" -> register("n1", "critical", "2026-01-02T03:04:05Z", HealthCheck.SILENT_OUTPUT);
+                case "end" -> register("n1", "warning", "2026-01-02T03:04:05Z", HealthCheck.SILENT_OUTPUT);
+                case "removed" -> test.deregister("{\"Node\":\"n1\",\"CheckID\":\"ping\"}");
+                case "deregistered" -> test.deregister("{\"Node\":\"n1\",\"ServiceID\":\"web-1\"}");
+                default -> register("n1", step, "2026-01-02T03:04:05Z", "result");
+            }
+        }
+        assertThat(changes("check=ping").reversed().stream()
+                        .map(change -> change.split(" ", -1)[1])
+                        .collect(Collectors.joining(" ")))
+                .isEqualTo(expected);
     }
 
     @Test

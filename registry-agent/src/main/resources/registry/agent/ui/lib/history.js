@@ -4,6 +4,7 @@ import {
     combinedStatus,
     countedAs,
     isMaintenanceCheck,
+    isSilent,
     problemStatus,
     SERF_HEALTH,
 } from './status.js';
@@ -295,7 +296,11 @@ function union(periods) {
  */
 export function statusPeriods(changes, checks, now) {
     let exists = checks !== undefined;
-    let statuses = new Map(checks?.map(check => [check.CheckID, check.Status]));
+    // The history omits silence, so a silent check keeps its last recorded status.
+    const recorded = lastRecordedStatuses(changes);
+    const statusOf = check =>
+        isSilent(check) ? recorded.get(check.CheckID) ?? 'passing' : check.Status;
+    let statuses = new Map(checks?.map(check => [check.CheckID, statusOf(check)]));
     let end = now;
     const periods = [];
     const addPeriod = (start, change) => {
@@ -329,7 +334,7 @@ export function statusPeriods(changes, checks, now) {
     return periods;
 }
 
-/** Returns the status of each check just before a deregistration, given the older changes. */
+/** Returns the status of each check after the given changes. */
 function lastRecordedStatuses(olderChanges) {
     const statuses = new Map();
     let sameRegistration = true;

@@ -23,6 +23,10 @@ const STATUS_BY_HEALTH_STATE = {
 export const isMaintenanceCheck = checkId =>
     /^(_node_maintenance$|_service_maintenance:)/.test(checkId);
 
+/** Returns whether a check is critical only because it has no result yet. See HealthCheck.java. */
+export const isSilent = ({Status, Output}) => Status === 'critical'
+    && Output === 'No result yet. The check is new, or its TTL lapsed while the agent was down.';
+
 /** The catalog accepts any string as a status. An unknown one counts as a warning. */
 export const countedAs = status => ['passing', 'critical'].includes(status) ? status : 'warning';
 

@@ -76,7 +76,7 @@ final class HealthEvaluator {
         this.servers = observed.servers();
         this.requestedService = requestedService;
         this.history = new HistoryIndex(state, observed.isInFlapWindow());
-        this.checks = new CheckEvaluator(state, history);
+        this.checks = new CheckEvaluator(state, history, observed.now());
         this.balancers = new LoadBalancers(state, history, observed);
         this.serviceEvaluator = new ServiceEvaluator(state, history, balancers, observed.now());
         var registered = state.table(CatalogTable.INSTANCES).groups(CatalogTable.BY_NAME);

@@ -14,7 +14,7 @@ import registry.api.CheckStatus;
 import registry.api.HealthChange;
 import registry.api.HealthCheck;
 import registry.api.HealthSummary;
-import registry.server.catalog.HealthHistoryTable;
+import registry.server.health.HealthHistory;
 import registry.server.state.Keys;
 import registry.server.state.State;
 
@@ -39,8 +39,7 @@ final class HistoryIndex {
     private final Map<String, Instant> nodeChangeTimes = new HashMap<>();
 
     HistoryIndex(State state, Predicate<HealthChange> isInFlapWindow) {
-        for (HealthChange change :
-                state.table(HealthHistoryTable.CHANGES).rows().values()) {
+        for (HealthChange change : HealthHistory.of(state)) {
             switch (change.checkId()) {
                 case HealthChange.INSTANCE -> addRegistration(change);
                 case HealthChange.SERVICE_STATE -> addState(change);

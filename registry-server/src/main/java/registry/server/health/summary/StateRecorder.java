@@ -32,7 +32,7 @@ import registry.server.state.Keys;
  * dismissals, and the deletion of obsolete HAProxy reports. It writes nothing while no state changes.
  */
 final class StateRecorder {
-    /** Shorter states are not recorded. An example is a new instance before its first check. */
+    /** Shorter states are not recorded. */
     private static final Duration MIN_STATE_DURATION = Duration.ofSeconds(1);
 
     /** The limit for one command and for one evaluation. Further changes stay pending. */
@@ -99,7 +99,9 @@ final class StateRecorder {
             ServiceState health = service.health();
             Instant event = Objects.requireNonNull(events.get(health.name()));
             HealthChange recorded = evaluation.history().state(health.name());
-            if (!health.state().jsonValue().equals(recorded == null ? HEALTHY.jsonValue() : recorded.to())) {
+            String before = recorded == null ? HEALTHY.jsonValue() : recorded.to();
+            boolean isGrowing = before.equals(HEALTHY.jsonValue()) && isDegradedOnlyByNewInstances(service, now);
+            if (!health.state().jsonValue().equals(before) && !isGrowing) {
                 changes.add(stateOf(service, isCause(event, health, recorded) && event.isBefore(now) ? event : now));
             }
         }
@@ -113,6 +115,13 @@ final class StateRecorder {
             }
         }
         return changes;
+    }
+
+    private static boolean isDegradedOnlyByNewInstances(ServiceEvaluator.Service service, Instant now) {
+        return service.health().state() == HealthSummary.State.DEGRADED
+                && service.health().healthy() > 0
+                && service.kind() == HealthSummary.Kind.CHECKS_FAILING
+                && service.failures().stream().allMatch(each -> CheckEvaluator.isStarting(each.check(), now));
     }
 
     private static StateChange stateOf(ServiceEvaluator.Service service, Instant time) {

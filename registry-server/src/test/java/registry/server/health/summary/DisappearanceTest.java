@@ -21,6 +21,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.HealthChange;
 import registry.api.HealthChange.Code;
+import registry.api.HealthCheck;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.Symptom;
@@ -90,6 +91,47 @@ class DisappearanceTest {
 
         assertThat(summary().problems().getFirst().symptoms().stream().anyMatch(Symptom::outage))
                 .isEqualTo(isOutage);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"db, checks_failing down [db]", "'', node_check down [db]"})
+    void silentCheckIsAProblemOnlyAfterFiveMinutes(String serviceId, String problem) {
+        register("a", "db", "passing");
+        addCheckWithoutResult("a", serviceId, HealthCheck.SILENT_OUTPUT);
+
+        elapsed = Duration.ofMinutes(4);
+        record();
+        assertThat(problems()).isEmpty();
+        assertThat(history("db")).isEmpty();
+
+        elapsed = Duration.ofMinutes(6);
+        assertThat(problems()).containsExactly(problem);
+    }
+
+    @Test
+    void silenceAfterFailureOfNodeIsNoRecovery() {
+        register("a", "db", "passing");
+        setNode("a", "critical");
+        addCheckWithoutResult("a", "db", HealthCheck.SILENT_OUTPUT);
+        test.registerAsAgent("""
+                {"Node": "a", "Address": "x",
+                 "Checks": [{"CheckID": "serfHealth", "Name": "serf", "Status": "passing", "Since": "%s"}]}
+                """.formatted(now().plusSeconds(1)));
+
+        assertThat(problems()).containsExactly("checks_failing down [db]");
+    }
+
+    @Test
+    void newInstanceEntersHistoryAsDegradedOnlyAfterItsCheckHasFailed() {
+        register("a", "db", "passing");
+        register("b", "db", "passing");
+        addCheckWithoutResult("b", "db", "");
+        record();
+        assertThat(history("db")).isEmpty();
+
+        addCheckWithoutResult("b", "db", "connection refused");
+        record();
+        assertThat(history("db")).containsExactly("healthy>degraded");
     }
 
     @Test
@@ -552,6 +594,13 @@ class DisappearanceTest {
                 {"Node": "%1$s", "Address": "x", "Service": {"Service": "%2$s"},
                  "Checks": [{"CheckID": "%2$s", "Name": "check", "ServiceID": "%2$s", "Status": "%3$s"}]}
                 """.formatted(node, service, status));
+    }
+
+    private void addCheckWithoutResult(String node, String serviceId, String output) {
+        test.registerAsAgent("""
+                {"Node": "%s", "Address": "x",
+                 "Checks": [{"Name": "new", "Type": "http", "ServiceID": "%s", "Status": "critical", "Output": "%s"}]}
+                """.formatted(node, serviceId, output));
     }
 
     private void setNode(String node, String status) {
