@@ -42,7 +42,9 @@ class RemoteAliasCheckTest {
                 scheduler.start(Checks.alias("al", "n2", "web"), () -> CRITICAL, false, servers, results::add);
         try {
             assertThat(results.poll(WAKEUP_SECONDS, SECONDS))
-                    .isEqualTo(CheckResult.critical("Service web could not be found on node n2"));
+                    .isEqualTo(
+                            CheckResult.critical(
+                                    "Service web could not be found on node n2. If it exists, give the check a token with the permission node:read and service:read."));
 
             servers.registerExternally("n2", web());
             assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.passing("No checks found."));
@@ -60,7 +62,8 @@ class RemoteAliasCheckTest {
         ServerClient timingOut = request -> servers.call(request.waiting(0, Duration.ZERO));
         var context = new Check.Context(Checks.alias("al", "n2", ""), null, Duration.ZERO, 4096, timingOut);
         var alias = new RemoteAliasCheck();
-        CheckResult missing = CheckResult.critical("Node n2 could not be found");
+        CheckResult missing = CheckResult.critical(
+                "Node n2 could not be found. If it exists, give the check a token with the permission node:read.");
         assertThat(alias.run(context)).isEqualTo(missing);
 
         servers.registerExternally("n2", null);

@@ -566,7 +566,7 @@ class RoutePermissionsTest {
             assertThat(checks.at("/reader-far/Output").asText()).endsWith("password");
             assertThat(checks.at("/limited-n1/Status").asText()).isEqualTo("warning");
             assertThat(checks.at("/limited-n1/Output").asText()).contains("no permission");
-            assertThat(checks.at("/limited-far/Output").asText()).contains("could not be found");
+            assertThat(checks.at("/limited-far/Output").asText()).contains("could not be found", "node:read");
         });
         sendAsRoot("PUT", "/v1/agent/check/fail/own?note=password", "");
         assertThat(sendAsRoot("GET", "/v1/agent/checks", "")
