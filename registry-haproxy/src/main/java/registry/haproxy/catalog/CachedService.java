@@ -1,6 +1,7 @@
 package registry.haproxy.catalog;
 
 import static java.util.Objects.requireNonNullElse;
+import static java.util.function.Predicate.not;
 
 import java.net.InetAddress;
 import java.time.Duration;
@@ -12,6 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.AnyDatacenter;
@@ -336,7 +338,9 @@ final class CachedService {
     /** Returns the candidates that {@code on_empty} allows, even if their drain time has passed. */
     private Stream<KnownInstance> allowed(ServiceConfig config, Instant now) {
         Retention retention = config.retention();
-        boolean keeps = emptySince != null && now.isBefore(emptySince.plus(retention.onEmpty()));
+        boolean keeps = emptySince != null
+                && retention.onEmpty().isPositive()
+                && now.isBefore(emptySince.plus(retention.onEmpty()));
         boolean dropsCritical = retention.dropsCritical();
         return candidates(now)
                 .filter(instance -> instance.leftAt == null || (keeps && !(instance.hasFailed && dropsCritical)));
@@ -380,12 +384,22 @@ final class CachedService {
                 stale);
     }
 
+    /** Returns the instances that the service's settings allow. */
     Saved save(ServiceConfig config, Instant now) {
+        return save(allowed(config, now), resolved);
+    }
+
+    /** Returns the instances that only another value of {@code on_empty} would keep. */
+    Saved saveDropped(ServiceConfig config, Instant now) {
+        Set<KnownInstance> allowed = allowed(config, now).collect(Collectors.toSet());
+        return save(candidates(now).filter(not(allowed::contains)), Map.of());
+    }
+
+    private Saved save(Stream<KnownInstance> selected, Map<String, HostAddresses> hosts) {
         Map<String, List<String>> addresses = new HashMap<>();
-        resolved.forEach((host, known) -> addresses.put(
+        hosts.forEach((host, known) -> addresses.put(
                 host, known.current().stream().map(InetAddress::getHostAddress).toList()));
-        List<SavedInstance> instances = allowed(config, now)
-                .filter(instance -> !isMissingWithoutDataLoss(instance))
+        List<SavedInstance> instances = selected.filter(instance -> !isMissingWithoutDataLoss(instance))
                 .filter(instance -> instance.leftAt == null || !instance.server.draining())
                 .map(CachedService::save)
                 .toList();
@@ -402,6 +416,14 @@ final class CachedService {
                 server.subset(),
                 server.draining(),
                 instance.drainingSince);
+    }
+
+    /** Restores the result of {@link #saveDropped}. Its instances count as critical. */
+    void restoreDropped(Saved dropped) {
+        restore(dropped).known.forEach((endpoint, instance) -> {
+            instance.hasFailed = true;
+            known.putIfAbsent(endpoint, instance);
+        });
     }
 
     /** Restores a service, without any instance that has an invalid address or port. */

@@ -38,6 +38,12 @@ import registry.haproxy.config.Memoized;
 public final class DesiredState {
     private static final Logger log = LoggerFactory.getLogger(DesiredState.class);
 
+    /**
+     * The suffix of the key under which a service's {@linkplain CachedService#saveDropped dropped instances} are saved,
+     * after the service itself. No service has such a key.
+     */
+    private static final String DROPPED_SUFFIX = " dropped";
+
     private final Path file;
     private final Clock clock;
     private final Memoized<Saved, byte[]> json = new Memoized<>(Json::write);
@@ -62,6 +68,7 @@ public final class DesiredState {
 
     private record SavedService(String key, CachedService.Saved state) {
         SavedService {
+            Objects.requireNonNull(key, "Key is missing");
             Objects.requireNonNull(state, "State is missing");
         }
     }
@@ -139,7 +146,12 @@ public final class DesiredState {
         try {
             for (SavedService saved :
                     Json.read(Files.readAllBytes(file), Saved.class).services()) {
-                restored.put(saved.key(), CachedService.restore(saved.state()));
+                CachedService service = restored.get(saved.key().replace(DROPPED_SUFFIX, ""));
+                if (service != null && saved.key().endsWith(DROPPED_SUFFIX)) {
+                    service.restoreDropped(saved.state());
+                } else {
+                    restored.put(saved.key(), CachedService.restore(saved.state()));
+                }
             }
         } catch (IOException | UncheckedIOException e) {
             log.warn(
@@ -321,7 +333,12 @@ public final class DesiredState {
             CachedService cached = entry.getValue();
             ServiceConfig service = running == null ? cached.service : running.get(entry.getKey());
             if (service != null && cached.isKnown()) {
-                saved.add(new SavedService(service.key(), cached.save(service, clock.now())));
+                Instant now = clock.now();
+                saved.add(new SavedService(service.key(), cached.save(service, now)));
+                CachedService.Saved dropped = cached.saveDropped(service, now);
+                if (!dropped.instances().isEmpty()) {
+                    saved.add(new SavedService(service.key() + DROPPED_SUFFIX, dropped));
+                }
             }
         }
         return new Saved(saved);

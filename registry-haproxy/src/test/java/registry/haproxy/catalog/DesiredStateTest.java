@@ -93,6 +93,43 @@ class DesiredStateTest {
         assertThat(open().instances(service)).contains(List.of());
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"", "on_empty: drop", "on_empty: {after: 30s}"})
+    void onEmptyKeepBringsDroppedInstancesBackAfterRestarts(String settings) throws IOException {
+        ServiceConfig service = service(settings);
+        ServiceConfig keeping = service("on_empty: keep");
+        Set<Endpoint> both = failing(1, 2).failing();
+        var critical = new HealthResponse(List.of(), both, both, Set.of(), Set.of(), List.of());
+        DesiredState state = open();
+        state.applyResponse(service, passing(1), 7);
+        state.applyResponse(service, critical, 8);
+        clock.advance(Duration.ofHours(1));
+
+        for (int restart = 0; restart < 2; restart++) {
+            state.save();
+            state = open();
+            assertThat(state.instances(service)).contains(List.of());
+        }
+
+        assertThat(state.instances(keeping)).contains(passing(1).instances());
+        state.applyResponse(keeping, critical, 9);
+        assertThat(state.instances(keeping)).contains(passing(1).instances());
+    }
+
+    @Test
+    void droppedInstanceStaysDroppedIfClockIsBehindAtRestart() throws IOException {
+        ServiceConfig service = service("on_empty: drop");
+        var early = new VirtualClock();
+        clock.advance(Duration.ofHours(1));
+        DesiredState state = open();
+        state.applyResponse(service, passing(1), 7);
+        state.applyResponse(service, failing(1), 8);
+        state.save();
+
+        assertThat(new DesiredState(directory.resolve("last-good.json"), early).instances(service))
+                .contains(List.of());
+    }
+
     @Test
     void returnsKeysOfChangedServices() {
         DesiredState state = open();
