@@ -28,6 +28,7 @@ final class BackendServer implements AutoCloseable {
     private final AtomicInteger requests = new AtomicInteger();
     private final AtomicInteger checks = new AtomicInteger();
     private volatile boolean stallsChecks;
+    private volatile boolean stallsRequests;
     private volatile boolean failsChecks;
     private volatile String lastRequest = "";
 
@@ -83,6 +84,11 @@ final class BackendServer implements AutoCloseable {
         stallsChecks = true;
     }
 
+    /** Holds all requests except health checks until {@link #release} is called. */
+    void stallRequests() {
+        stallsRequests = true;
+    }
+
     /** Makes later requests for {@code /health} and {@code /primary} fail with status 503. */
     void failChecks() {
         failsChecks = true;
@@ -121,7 +127,7 @@ final class BackendServer implements AutoCloseable {
                     Thread.sleep(delay);
                 }
                 (isCheck ? checks : requests).incrementAndGet();
-                if (text.startsWith("get /slow") || (isCheck && stallsChecks)) {
+                if (text.startsWith("get /slow") || (isCheck ? stallsChecks : stallsRequests)) {
                     released.await();
                 }
                 boolean close = text.contains("connection: close");

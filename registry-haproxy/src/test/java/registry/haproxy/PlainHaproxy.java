@@ -9,12 +9,18 @@ import java.nio.file.Path;
 /** An HAProxy without the controller, which is the control in comparisons. */
 final class PlainHaproxy implements AutoCloseable {
     private final Path directory;
+    private final int maxConnections;
     private final Process master;
     private int version;
 
     /** Starts HAProxy with the given sections, which must not include {@code global}. */
     PlainHaproxy(Path directory, String sections) throws IOException {
+        this(directory, 500, sections);
+    }
+
+    PlainHaproxy(Path directory, int maxConnections, String sections) throws IOException {
         this.directory = directory;
+        this.maxConnections = maxConnections;
         master = new ProcessBuilder(
                         RealHaproxy.binary(),
                         "-W",
@@ -46,11 +52,12 @@ final class PlainHaproxy implements AutoCloseable {
         String text = """
                 global
                     description version %d
-                    maxconn 500
+                    maxconn %d
                     localpeer local
                     stats socket %s/plain.sock level admin expose-fd listeners
                 %s
-                """.formatted(++version, directory, sections.replaceAll("stick-table .*", "$0 peers tables"));
+                """.formatted(
+                        ++version, maxConnections, directory, sections.replaceAll("stick-table .*", "$0 peers tables"));
         if (text.contains("peers tables")) {
             text += "peers tables\nbind %s/peer.sock\nserver local\n".formatted(directory);
         }
