@@ -401,7 +401,7 @@ part_haproxy() {
         cp $input valid.yaml
         sed "s/^  web:/&\n    slots: many/" valid.yaml >$input
         if systemctl reload registry-haproxy; then exit 1; fi
-        journalctl -u registry-haproxy | grep -F "$input:17: services.web.slots: expected a number"
+        journalctl -u registry-haproxy | grep -F "$input:16: services.web.slots: expected a number"
         systemctl is-active registry-haproxy
         '"$site"'
         sed "s/:443/:444/" valid.yaml >$input

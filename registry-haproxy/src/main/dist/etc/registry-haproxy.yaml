@@ -13,23 +13,21 @@ agents: [http://127.0.0.1:8500]
 # Stores the last known instances, so that registry-haproxy can start while the registry is unreachable.
 data_dir: /var/lib/registry-haproxy
 
-# The generated configuration file, HAProxy's runtime API socket and its master CLI socket. These paths match Debian's HAProxy package.
+# The generated configuration file, HAProxy's runtime API socket and its master CLI socket. The defaults match Debian's HAProxy package.
 haproxy:
-  config: /etc/haproxy/haproxy.cfg
-  socket: /run/haproxy/admin.sock
-  master_socket: /run/haproxy-master.sock
+  # config: /etc/haproxy/haproxy.cfg
+  # socket: /run/haproxy/admin.sock
+  # master_socket: /run/haproxy-master.sock
   # binary: haproxy
   # max_connections: 4096
   # timeout: {connect: 2s, client: 50s, server: 50s}
   # stats_page: http://lb1:8404/stats   # HAProxy's statistics page, linked from the web UI
-  # trusted_proxies: [10.0.0.0/8]   # proxies whose X-Forwarded-For and X-Forwarded-Proto headers are kept
+  # trusted_proxies: [10.0.0.0/8]   # proxies whose Forwarded, X-Real-IP and X-Forwarded-* headers are kept
   # template: haproxy/haproxy.tmpl   # generates haproxy.cfg from your own file; see docs/guides/haproxy-existing.md
   # files: [haproxy/haproxy.cfg, haproxy/conf.d]   # everything that HAProxy loads with -f, if it loads more than one file
   # Lines that are added verbatim to these sections. They override generated lines such as maxconn.
   global:
     - log /dev/log local0
-    - user haproxy
-    - group haproxy
   # defaults: ["timeout tunnel 1h"]
 
 # Shared frontends route requests to services by host and path. Changing a route does not reload HAProxy.
@@ -79,3 +77,4 @@ services:
     # server_options: maxconn 100
     # frontend: ["monitor-uri /alive"]
     # backend: ["http-reuse safe"]
+    # allow_ambiguous_paths: false   # true accepts spellings such as //admin that escape a rule in frontend or backend

@@ -20,19 +20,34 @@ import registry.haproxy.runtime.Slot;
 /** Tests the forwarding headers, the access log and the redirect of generated frontends. */
 @Tag("verify")
 final class GeneratedFrontendTest extends ControllerFixture {
-    private static final String FORGED = "X-Forwarded-For: 192.0.2.1\r\nX-Forwarded-Proto: https\r\n";
+    private static final List<String> FORGED = List.of(
+            "x-forwarded-for: 192.0.2.1",
+            "x-forwarded-proto: https",
+            "x-forwarded-host: a",
+            "x-forwarded-prefix: /a",
+            "x_forwarded_for: 192.0.2.1",
+            "x-real-ip: 192.0.2.1",
+            "forwarded: for=192.0.2.1");
+
+    /** A header that only resembles those, and that any client may send. */
+    private static final String SIMILAR = "x-forwarding: a";
 
     private static List<String> forwardingHeaders(BackendServer backend) {
         return backend.lastRequest()
                 .lines()
-                .filter(line -> line.startsWith("x-forwarded-"))
-                .sorted()
+                .filter(line -> line.matches("(x|forwarded).*"))
                 .toList();
     }
 
     /** A request that an old worker forwards must arrive unchanged, and be logged once. */
     @ParameterizedTest
-    @ValueSource(strings = {"", "frontend: [option forwardfor]", "backend: [option forwardfor]"})
+    @ValueSource(
+            strings = {
+                "",
+                "frontend: [option forwardfor]",
+                "backend: [option forwardfor]",
+                "frontend: [.if 0, http-request deny, .endif]"
+            })
     void keepsForwardingHeadersOnlyFromTrustedProxiesAndLogsEachRequest(String userLines) throws Exception {
         try (var one = new BackendServer("one")) {
             registry.put("web", "w1", "127.0.0.1", one.port());
@@ -40,6 +55,7 @@ final class GeneratedFrontendTest extends ControllerFixture {
                     "trusted_proxies: [127.0.0.8/30]\n  global: [log stdout format raw local0]", web(userLines)));
             awaitSavedState(one.port(), Slot::isUp);
             InetAddress address = InetAddress.getLoopbackAddress();
+            String headers = (String.join("\r\n", FORGED) + "\r\n").replace("x-", "X-") + SIMILAR + "\r\n";
             try (Socket client = connect();
                     Socket proxy = new Socket(address, frontend, InetAddress.ofLiteral("127.0.0.9"), 0)) {
                 List<String> paths = userLines.isEmpty() ? List.of("/direct", "/forwarded") : List.of("/direct");
@@ -47,15 +63,15 @@ final class GeneratedFrontendTest extends ControllerFixture {
                     if (path.equals("/forwarded")) {
                         reload();
                     }
-                    assertThat(request(client, path, FORGED)).endsWith("one");
+                    assertThat(request(client, path, headers)).endsWith("one");
                     assertThat(forwardingHeaders(one))
-                            .containsExactly("x-forwarded-for: 127.0.0.1", "x-forwarded-proto: http");
-                    assertThat(request(proxy, path, FORGED)).endsWith("one");
+                            .containsExactlyInAnyOrder(
+                                    "x-forwarded-for: 127.0.0.1", "x-forwarded-proto: http", SIMILAR);
+                    assertThat(request(proxy, path, headers)).endsWith("one");
                     assertThat(forwardingHeaders(one))
-                            .containsExactly(
-                                    "x-forwarded-for: 127.0.0.9",
-                                    "x-forwarded-for: 192.0.2.1",
-                                    "x-forwarded-proto: https");
+                            .containsAll(FORGED)
+                            .contains("x-forwarded-for: 127.0.0.9", SIMILAR)
+                            .hasSize(FORGED.size() + 2);
                 }
                 await().untilAsserted(() -> assertThat(Files.readAllLines(directory.resolve("haproxy.log")))
                         .filteredOn(line -> line.contains("\"GET /"))

@@ -38,7 +38,7 @@ import registry.testsupport.RequiresPrograms;
  * Sends the same random requests through a managed HAProxy and through a static configuration with the same rules and
  * servers, before and after a reload and during a graceful stop. The managed proxy must never run a request more often,
  * move a client that the static proxy keeps on one instance, or fail a request that the static proxy serves. The one
- * exception is the retry of an idempotent request whose connection closed without a response.
+ * exception is the retry of a safe request whose connection closed without a response.
  */
 @Tag("verify")
 @RequiresPrograms("kill")
@@ -48,7 +48,7 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
     private static final int CLIENTS = 24;
     private static final int MAX_ATTEMPTS = 4;
     private static final Duration SERVER_TIMEOUT = Duration.ofSeconds(3);
-    private static final List<String> METHODS = List.of("GET", "DELETE", "POST", "PATCH", "LOCK");
+    private static final List<String> METHODS = List.of("GET", "DELETE", "POST", "PUT", "LOCK");
 
     private static final String DEFAULTS = """
             defaults
@@ -173,8 +173,8 @@ final class PlainHaproxyComparisonTest extends ControllerFixture {
             Request request = requests.get(i);
             Response actual = responses.get(2 * i).get();
             Response expected = responses.get(2 * i + 1).get();
-            boolean mayRetry = request.behavior() == Behavior.DROP
-                    && Set.of("GET", "DELETE").contains(request.method());
+            boolean mayRetry =
+                    request.behavior() == Behavior.DROP && request.method().equals("GET");
             softly.assertThat(runs.getOrDefault("managed " + request.id(), 0))
                     .as("runs of %s with seed %d", request, SEED)
                     .isLessThanOrEqualTo(mayRetry ? MAX_ATTEMPTS : runs.getOrDefault("plain " + request.id(), 0));

@@ -1,5 +1,6 @@
 package registry.haproxy;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.function.Predicate.not;
 import static java.util.stream.Collectors.joining;
@@ -13,8 +14,8 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.net.Socket;
 import java.net.SocketException;
+import java.net.URLDecoder;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -22,6 +23,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Random;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -43,6 +45,9 @@ final class RoutingModelTest extends ControllerFixture {
             new Route("shop", "shop.example.org", ""),
             new Route("admin", "shop.example.org", "/admin"),
             new Route("users", "shop.example.org", "/admin/users"),
+            new Route("shop", "shop.example.org", "/admin/api"),
+            new Route("files", "shop.example.org", "/a%20b"),
+            new Route("files", "shop.example.org", "/%C3%A9,%22"),
             new Route("tenants", "*.example.org", "/users"),
             new Route("internal", "my_app", "/admin"),
             new Route("api", "*", "/api"));
@@ -51,8 +56,14 @@ final class RoutingModelTest extends ControllerFixture {
             words("shop.example.org shop.example.org SHOP.Example.org shop.example.org. a-1.example.org"
                     + " a.b.example.org example.org shop.example.organic my_app 10.0.0.1 [fd00::1]");
     private static final List<String> PORTS = List.of("", "", ":8080", ":443");
-    private static final List<String> SEGMENTS =
-            words("/admin /admin /users /users /api /api /apis /ADMIN / /. /.. /%2e%2e /api%2Fx /api;x /a,b");
+    private static final List<String> SEGMENTS = words(
+            "/admin /admin /users /users /api /api /apis /ADMIN / /. /.. /%2e%2e /api%2Fx /api;x /a,b"
+                    + " /admin/users /admin/users /admin/api /%61dmin /%2e %2Fusers /%zz /%00 /a%20b /%C3%A9,%22 /%c3%a9,%22");
+    private static final List<UnaryOperator<String>> NORMALIZATIONS = List.of(
+            RoutingModelTest::decode,
+            RoutingModelTest::mergeSlashes,
+            RoutingModelTest::removeDots,
+            path -> removeDots(mergeSlashes(decode(path))));
     private static final List<String> QUERIES = List.of("", "", "?", "?next=/admin/");
     private static final List<String> INJECTIONS =
             words("/admin /api / , ,my_app my_app, : :x @ @my_app ? # \\ * . \t \" %2f");
@@ -90,7 +101,7 @@ final class RoutingModelTest extends ControllerFixture {
 
     @Test
     void requestIsRejectedOrRoutedAsDocumented() throws Exception {
-        startWith("");
+        startRoutes();
         for (int i = 0; i < 1_500; i++) {
             Request request = generate();
             try (Socket first = connect();
@@ -117,33 +128,21 @@ final class RoutingModelTest extends ControllerFixture {
         await().until(() -> Files.readString(directory.resolve("haproxy.log")).contains("/forward:entrance "));
     }
 
-    @Test
-    void documentedRuleRejectsOnlyAmbiguousPaths() throws Exception {
-        String rule = Files.readAllLines(Path.of("../docs/guides/haproxy-routing.md")).stream()
-                .filter(line -> line.contains("path_reg"))
-                .findFirst()
-                .orElseThrow();
-        startWith("    frontend:\n      - " + rule + "\n");
-        for (String path : words("/../x /.. /./x /%2E%2e/x /..;/x /a%2Fb /a%5cb /a\\b //x")) {
-            assertThat(httpGet(frontend, "x", "/api" + path)).as(path).startsWith("HTTP/1.1 400");
-        }
-        for (String path : words("/ /.well-known /a..b /a%20b /x?next=%2F../")) {
-            assertThat(httpGet(frontend, "x", "/api" + path)).as(path).endsWith("api");
-        }
-    }
-
-    private void startWith(String frontendSettings) throws IOException {
+    private void startRoutes() throws IOException {
         var services = new StringBuilder();
-        for (Route route : ROUTES) {
-            var backend = new BackendServer(route.service);
-            backends.put(route.service, backend);
-            registry.put(route.service, route.service, "127.0.0.1", backend.port());
-            services.append("%s: {check: {type: none}, route: {frontend: entrance, hosts: ['%s'], paths: [%s/]}}\n"
-                    .formatted(route.service, route.host, route.path));
+        for (String service : ROUTES.stream().map(Route::service).distinct().toList()) {
+            var backend = new BackendServer(service);
+            backends.put(service, backend);
+            registry.put(service, service, "127.0.0.1", backend.port());
+            List<String> routes = ROUTES.stream()
+                    .filter(route -> route.service.equals(service))
+                    .map(route ->
+                            "{frontend: entrance, hosts: ['%s'], paths: ['%s/']}".formatted(route.host, route.path))
+                    .toList();
+            services.append("%s: {check: {type: none}, route: %s}\n".formatted(service, routes));
         }
-        String text = text(services.toString())
-                .replace("  config:", "  global: [log stdout format raw local0]\n  config:")
-                .replace("  entrance:\n", "  entrance:\n" + frontendSettings);
+        String text =
+                text(services.toString()).replace("  config:", "  global: [log stdout format raw local0]\n  config:");
         start(ConfigReader.parse(directory.resolve("in.yaml"), text));
         backends.forEach((name, backend) ->
                 await().until(() -> serving(name).contains(backend.port()) && file().contains(":" + backend.port())));
@@ -151,30 +150,48 @@ final class RoutingModelTest extends ControllerFixture {
 
     /** Returns the only service that a request may reach. */
     private static String model(Request request) {
+        return model(request, UnaryOperator.identity());
+    }
 
+    /** Returns the service that the request selects if the path and the routes' prefixes are normalized. */
+    private static String model(Request request, UnaryOperator<String> normalization) {
         if (!request.path.startsWith("/")) {
             return NO_SERVICE;
         }
         String host = hostName(request.namedHost());
-        String path = request.path.split("\\?", 2)[0];
+        String path = normalization.apply(request.path.split("\\?", 2)[0]);
         int dot = host.indexOf('.');
         List<String> precedence = List.of(host, dot > 0 ? "*" + host.substring(dot) : "*", "*");
         return ROUTES.stream()
                 .filter(route -> precedence.contains(route.host))
-                .filter(route -> path.equals(route.path) || path.startsWith(route.path + "/"))
+                .filter(route -> (path + "/").startsWith(normalization.apply(route.path) + "/"))
                 .min(Comparator.comparingInt((Route route) -> precedence.indexOf(route.host))
                         .thenComparingInt(route -> -route.path.length()))
                 .map(Route::service)
                 .orElse(NO_SERVICE);
     }
 
+    private static String decode(String path) {
+        return URLDecoder.decode(path.replace("%zz", "%25zz"), ISO_8859_1);
+    }
+
+    private static String mergeSlashes(String path) {
+        return path.replaceAll("/+", "/");
+    }
+
+    private static String removeDots(String path) {
+        return path.replaceAll("/\\.(?=/|$)", "");
+    }
+
     private static String hostName(List<String> hosts) {
-        return String.join(",", hosts).strip().toLowerCase(Locale.ROOT).replaceFirst(":\\d*$", "");
+        return String.join(",", hosts).strip().toLowerCase(Locale.ROOT).replaceFirst("(:\\d*)+$", "");
     }
 
     private void check(String protocol, Request request, String body) {
         BackendServer backend = backends.get(body);
-        if (request.path.matches("/[^?]*(?<=/)(\\.\\.|%2e%2e)([/?].*)?")) {
+        if (request.path.matches("/[^?]*(?<=/)(\\.\\.|%2e%2e)(([/?]|%2F).*)?")
+                || NORMALIZATIONS.stream()
+                        .anyMatch(each -> !model(request, each).equals(model(request)))) {
             if (backend != null) {
                 violations.add("%s %s was not rejected".formatted(protocol, request));
             }
@@ -207,6 +224,7 @@ final class RoutingModelTest extends ControllerFixture {
         String path = Stream.generate(() -> pick(SEGMENTS))
                         .limit(random.nextInt(1, 4))
                         .collect(joining())
+                        .replaceFirst("^%", "/%")
                 + pick(QUERIES);
         String forged = random.nextBoolean() ? host + pick(INJECTIONS) : pick(INJECTIONS) + host;
         return switch (random.nextInt(12)) {

@@ -65,14 +65,14 @@ public final class ConfigReader {
     }
 
     /**
-     * Reads and validates a configuration file.
+     * Reads and validates a configuration file. Unlike {@link #parse}, it also adds the default {@link WorkerUser}.
      *
      * @param location the path at which the file will be installed; relative paths are resolved against its directory
      * @throws InvalidConfigException if the file is unreadable or invalid; the message has one line for each error
      */
     public static ControllerConfig read(Path file, Path location) {
         try {
-            return parse(location, TextFiles.read(file));
+            return WorkerUser.addDefault(parse(location, TextFiles.read(file)));
         } catch (NoSuchFileException e) {
             throw new InvalidConfigException(file + ": file not found");
         } catch (IOException e) {

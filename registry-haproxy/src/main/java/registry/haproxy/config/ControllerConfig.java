@@ -1,5 +1,6 @@
 package registry.haproxy.config;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.net.InetSocketAddress;
@@ -51,6 +52,22 @@ public record ControllerConfig(
                 publish,
                 List.copyOf(newServices),
                 List.copyOf(newUnpublished));
+    }
+
+    /** Returns a copy with other lines in {@code haproxy.global}. */
+    ControllerConfig withGlobal(List<String> lines) {
+        Generated old = haproxy.generated();
+        var generated = new Generated(
+                old.template(),
+                old.maxConnections(),
+                old.timeout(),
+                old.trustedProxies(),
+                List.copyOf(lines),
+                old.defaults(),
+                old.hasPrivateSource());
+        var edited = new HaproxyConfig(haproxy.installation(), generated, haproxy.statsPage());
+        return new ControllerConfig(
+                file, agents, dataDir, listen, edited, frontends, publish, services, unpublishedServices);
     }
 
     /** Returns whether a backend was generated for the backup datacenter of another service. */
@@ -185,7 +202,8 @@ public record ControllerConfig(
             @Nullable BindTls tls,
             @Nullable Integer redirectHttps,
             @JsonProperty("default") @Nullable String defaultService,
-            List<String> frontend) {}
+            List<String> frontend,
+            @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean allowAmbiguousPaths) {}
 
     /**
      * A rule that sends requests from a shared frontend to a service. A request must match one of the hosts and one of
@@ -237,7 +255,8 @@ public record ControllerConfig(
             @JsonProperty("route") List<Route> routes,
             @JsonUnwrapped Servers servers,
             CheckConfig check,
-            List<String> backend) {
+            List<String> backend,
+            @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean allowAmbiguousPaths) {
         /** Returns the name of the service in the catalog. */
         public String service() {
             return selector.service();

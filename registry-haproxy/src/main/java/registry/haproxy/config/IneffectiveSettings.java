@@ -126,6 +126,7 @@ final class IneffectiveSettings {
                     "tls",
                     "redirect_https",
                     "default",
+                    "allow_ambiguous_paths",
                     "frontend");
         } else if (hasLine(frontend.lines("frontend"), "default_backend")) {
             reject(frontend, "the \"frontend\" setting already contains a default_backend directive", "default");

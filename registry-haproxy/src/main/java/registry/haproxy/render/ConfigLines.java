@@ -34,12 +34,20 @@ final class ConfigLines {
 
     /**
      * Adds the user's lines with generated {@code http-request} rules ahead of the user's own. The rules do not simply
-     * go first, because HAProxy warns about rule sets that are out of order.
+     * go first, because HAProxy warns about rule sets that are out of order. They stay outside the user's {@code .if}
+     * blocks.
      */
     void addWithRules(List<String> userLines, List<String> rules) {
-        userLines.stream().takeWhile(IS_LATE_RULE.negate()).forEach(this::add);
+        int position = 0;
+        int depth = 0;
+        for (int i = 0; i < userLines.size() && !IS_LATE_RULE.test(userLines.get(i)); i++) {
+            String line = userLines.get(i).strip();
+            depth += line.startsWith(".if") ? 1 : line.startsWith(".endif") ? -1 : 0;
+            position = depth == 0 ? i + 1 : position;
+        }
+        addAll(userLines.subList(0, position));
         addAll(rules);
-        userLines.stream().dropWhile(IS_LATE_RULE.negate()).forEach(this::add);
+        addAll(userLines.subList(position, userLines.size()));
     }
 
     /** Adds text without indenting or validating it. */

@@ -137,7 +137,8 @@ public final class ConfigRenderer {
             }
         });
         this.backups = new BackupLinks(config, global, this::section, this::check);
-        this.frontends = new Frontends(config, global, frontendDefaults, generated, quiet);
+        this.frontends = new Frontends(
+                config, global, new PathGuards(config, this::section), frontendDefaults, generated, quiet);
     }
 
     /** Returns the user's settings for their own frontends and for those of the services. */
@@ -379,9 +380,9 @@ public final class ConfigRenderer {
             out.add("retry-on conn-failure empty-response");
         }
         if (service.mode() == Mode.HTTP) {
-            // These are the idempotent methods (RFC 9110, section 9.2.2). Failed connection
+            // These are the safe methods (RFC 9110, section 9.2.1). Failed connection
             // attempts are retried for any method.
-            rules.add("http-request disable-l7-retry unless { method GET HEAD OPTIONS TRACE PUT DELETE }");
+            rules.add("http-request disable-l7-retry unless { method GET HEAD OPTIONS TRACE }");
         }
         List<String> lines =
                 config.isBackupDatacenter(service.key()) ? backupDatacenterLines(service) : service.backend();

@@ -39,6 +39,9 @@ final class Frontends {
     private static final String IS_FORWARDED = "{ so_name forwarded }";
     private static final String TRUSTED = "registry-trusted";
 
+    /** The headers in which a proxy describes the client. CGI and WSGI applications read an underscore as a hyphen. */
+    private static final String FORWARDING_HEADERS = "'^(forwarded$|x[-_]real[-_]ip$|x[-_]forwarded[-_])'";
+
     /**
      * The conditions under which a request is rejected instead of routed. The map key is the host followed by the path,
      * so the host must not contain a slash, and the service must see the same host and path as the lookup. HAProxy 2.6
@@ -47,23 +50,11 @@ final class Frontends {
     private static final List<String> MALFORMED_REQUESTS = List.of(
             "{ req.fhdr_cnt(host) gt 1 }",
             "{ req.fhdr_cnt(host) eq 1 } !{ req.fhdr(host) -m reg -i '^([a-z0-9_-][a-z0-9._-]*|\\[[a-f0-9:.]+\\])?(:[0-9]*)?$' }",
-            "!{ url_beg / } !{ url * } !{ url_reg -i '^[a-z]+://[^/?#@]+(/|$)' }",
+            PathSpellings.HAS_MALFORMED_TARGET,
             "!{ url_beg / } !{ url * } { req.fhdr_cnt(host) eq 0 }");
-
-    /**
-     * A {@code ..} segment, with which a request would leave its route once the instance resolves the path. Some
-     * servers also decode twice, accept a backslash as a slash, or ignore what follows a semicolon.
-     */
-    private static final String HAS_PARENT_SEGMENT =
-            "{ path_reg -i '(/|\\\\|%(25)?(2f|5c))([.]|%(25)?2e){2}($|[/;#]|\\\\|%(25)?(2f|5c|3b|3f|23|00))' }";
 
     private static final Predicate<String> SELECTS_BACKEND =
             Pattern.compile("\\s*(use|default)_backend\\s.*").asMatchPredicate();
-
-    private static final Predicate<String> TESTS_PATH = Pattern.compile(
-                    "\\s*(use_backend|acl)\\s+(\\S*\\[|\\S+\\s(.*[\\s\\[])?)"
-                            + "(path(_\\w+)?|(url|base)(_(beg|dir|end|reg|sub))?)[\\s,\\]].*")
-            .asMatchPredicate();
 
     /** A shared frontend or the frontend of a service, without its choice of backend. */
     private record Frontend(
@@ -81,6 +72,7 @@ final class Frontends {
 
     private final ControllerConfig config;
     private final GlobalSection global;
+    private final PathGuards guards;
     private final String defaults;
     private final Set<String> generatedBackends;
     private final Set<String> quietBackends;
@@ -97,20 +89,20 @@ final class Frontends {
     Frontends(
             ControllerConfig config,
             GlobalSection global,
+            PathGuards guards,
             String defaults,
             Set<String> generatedBackends,
             Set<String> quietBackends) {
         this.config = config;
         this.global = global;
+        this.guards = guards;
         this.defaults = defaults;
         this.generatedBackends = generatedBackends;
         this.quietBackends = quietBackends;
         for (FrontendConfig each : config.frontends()) {
             if (!each.bind().isEmpty()) {
-                List<String> keys = config.services().stream()
-                        .filter(service -> selects(each, service))
-                        .map(ServiceConfig::key)
-                        .toList();
+                List<String> keys =
+                        routedServices(each).stream().map(ServiceConfig::key).toList();
                 // HAProxy 3.3 rejects a frontend with the same name as a backend.
                 boolean isTaken =
                         config.services().stream().map(ServiceConfig::key).anyMatch(each.key()::equals);
@@ -132,6 +124,12 @@ final class Frontends {
                                 List.of(key)));
             }
         }
+    }
+
+    private List<ServiceConfig> routedServices(FrontendConfig frontend) {
+        return config.services().stream()
+                .filter(service -> selects(frontend, service))
+                .toList();
     }
 
     private static boolean selects(FrontendConfig frontend, ServiceConfig service) {
@@ -165,7 +163,9 @@ final class Frontends {
             if (quietBackends.contains(key)) {
                 QuietConnections.renderFrontend(out, section(frontend.userLines()));
             }
-            out.addWithRules(frontend.userLines(), rules(frontend));
+            List<String> rules = rules(frontend);
+            rules.addAll(guards.forService(key, section(frontend.userLines())));
+            out.addWithRules(frontend.userLines(), rules);
             out.add("default_backend " + key);
         });
     }
@@ -181,38 +181,34 @@ final class Frontends {
         if (settings.redirectHttps() != null) {
             rules.addAll(redirect(settings.redirectHttps()));
         }
+        if (!settings.allowAmbiguousPaths()) {
+            rules.addAll(guards.forLines(section(frontend.userLines())));
+        }
         out.addWithRules(
                 frontend.userLines().stream().filter(SELECTS_BACKEND.negate()).toList(), rules);
         // These rules follow the user's rules, which may rewrite the host or the path.
-        MALFORMED_REQUESTS.forEach(condition -> out.add("http-request deny deny_status 400 if " + condition));
-        if (routesByPath(settings)) {
-            out.add("http-request deny deny_status 400 if " + HAS_PARENT_SEGMENT);
-        }
-        String lookup = ",concat(,txn.route_path,/),map_beg(" + config.mapFile(settings.key()) + ")";
-        String unless = " unless { var(txn.route) -m found }";
+        MALFORMED_REQUESTS.forEach(condition -> out.add(PathGuards.REJECT + condition));
         out.add("http-request set-var(txn.route_host) req.hdr(host),field(1,:),lower");
         out.add("http-request set-var(txn.route_path) path");
-        out.add("http-request set-var(txn.route) var(txn.route_host)" + lookup);
-        out.add("http-request set-var(txn.route) var(txn.route_host),regsub(^[^.]*,*)" + lookup + unless);
-        out.add("http-request set-var(txn.route) str(*)" + lookup + unless);
+        String unless = "";
+        for (String lookup : lookups(settings, "txn.route_path")) {
+            out.add("http-request set-var(txn.route) " + lookup + unless);
+            unless = " unless { var(txn.route) -m found }";
+        }
+        String fallback = Objects.requireNonNullElse(settings.defaultService(), NO_ROUTE);
+        out.addAll(guards.forRoutes(settings, routedServices(settings), fallback, path -> lookups(settings, path)));
         frontend.userLines().stream().filter(SELECTS_BACKEND).forEach(out::add);
         out.add("use_backend %[var(txn.route)] if { var(txn.route) -m found }");
         if (!hasUserDefault(settings)) {
-            out.add("default_backend " + Objects.requireNonNullElse(settings.defaultService(), NO_ROUTE));
+            out.add("default_backend " + fallback);
         }
     }
 
-    private boolean routesByPath(FrontendConfig frontend) {
-        if (frontend.frontend().stream().anyMatch(SELECTS_BACKEND)
-                && frontend.frontend().stream().anyMatch(TESTS_PATH)) {
-            return true;
-        }
-        return Stream.concat(
-                        config.services().stream().flatMap(service -> service.routes().stream()),
-                        config.publish().stream().map(rule -> rule.route("name")))
-                .filter(route -> route.frontend().equals(frontend.key()))
-                .flatMap(route -> route.paths().stream())
-                .anyMatch(not("/"::equals));
+    /** Returns the expressions that find the route for the path in a variable, by descending precedence. */
+    private List<String> lookups(FrontendConfig frontend, String path) {
+        return Stream.of("var(txn.route_host)", "var(txn.route_host),regsub(^[^.]*,*)", "str(*)")
+                .map(host -> host + ",concat(," + path + ",/),map_beg(" + config.mapFile(frontend.key()) + ")")
+                .toList();
     }
 
     private static boolean hasUserDefault(FrontendConfig settings) {
@@ -271,7 +267,7 @@ final class Frontends {
         return text + (tls.options().isEmpty() ? "" : " " + tls.options());
     }
 
-    /** Returns the rules that set {@code X-Forwarded-For} and {@code X-Forwarded-Proto}. */
+    /** Returns the rules that delete forged headers, and set {@code X-Forwarded-For} and {@code X-Forwarded-Proto}. */
     private List<String> rules(Frontend frontend) {
         List<String> rules = new ArrayList<>();
         if (frontend.mode() != Mode.HTTP) {
@@ -285,8 +281,7 @@ final class Frontends {
             rules.add("acl " + TRUSTED + " so_name forwarded");
         }
         String unlessTrusted = rules.isEmpty() ? "" : " unless " + TRUSTED;
-        rules.add("http-request del-header X-Forwarded-For" + unlessTrusted);
-        rules.add("http-request del-header X-Forwarded-Proto" + unlessTrusted);
+        rules.add("http-request del-header " + FORWARDING_HEADERS + " -m reg" + unlessTrusted);
         rules.add(
                 "http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)] unless { req.hdr(X-Forwarded-Proto) -m found }");
         if (frontend.forwards()) {

@@ -99,7 +99,10 @@ final class GlobalSection {
     /** Returns the {@code bind} line of the internal socket with the given name. */
     String internalBind(String name) {
         String owner = last("(user|uid)").map(line -> " " + line).orElse("");
-        String start = bindPrefix().isPresent() ? "unix@" : socketDirectory() + "/";
+        // At a reload, HAProxy keeps a socket whose path is spelled the same, and does not change its owner. The second
+        // slash makes it bind the socket again when the workers stop running as root.
+        String separator = owner.isEmpty() || owner.matches(" (user root|uid 0)") ? "/" : "//";
+        String start = bindPrefix().isPresent() ? "unix@" : socketDirectory() + separator;
         return "bind " + start + socketFile(name) + " mode 600" + owner;
     }
 
@@ -137,7 +140,7 @@ final class GlobalSection {
     /** Implements {@link ConfigRenderer#sockets} for the rendered {@code text}. */
     List<Path> sockets(String text) {
         Path socket = haproxy.installation().socket();
-        String prefix = Pattern.quote(socket.resolveSibling("registry-").toString());
+        String prefix = Pattern.quote(String.valueOf(socket.getParent())) + "/+registry-";
         Stream<Path> internal = Pattern.compile("bind (" + prefix + "[\\w-]+) mode ")
                 .matcher(text)
                 .results()

@@ -20,7 +20,7 @@ class ConfigReaderTest {
     void acceptsExampleConfiguration() {
         ControllerConfig config = ConfigReader.read(Path.of("src/main/dist/etc/registry-haproxy.yaml"));
         assertThat(config.services()).hasSize(1);
-        assertThat(config.haproxy().generated().global()).contains("user haproxy");
+        assertThat(config.haproxy().generated().global()).contains("log /dev/log local0");
     }
 
     @Test
@@ -97,7 +97,7 @@ class ConfigReaderTest {
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: a..org}]} | publish[0].host: expected a host like "{name}.example.org", found "a..org"
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', slots: 0}]} | publish[0].slots: expected a number from 1 to 4096, found 0
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: g, host: '{name}.org'}]} | publish[0].frontend: "g" is not defined under frontends
-                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', bind: ':1'}]} | publish[0].bind: unknown key; valid keys are backend, backup, balance, check
+                    {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org', bind: ':1'}]} | publish[0].bind: unknown key; valid keys are allow_ambiguous_paths, backend
                     {frontends: {f: {bind: ':80'}}, publish: [{tag: t, frontend: f, host: '{name}.org'}, {tag: t, frontend: f, host: '{name}.ORG'}]} | publish[1]: in frontend f with tag "t", route "{name}.org/" is already used by publish[0]
                     services: {web: {bind: ':80', filter: ''}}     | services.web.filter: expected a filter like '"canary" not in Service.Tags', found ""
                     services: {a: {bind: ':80', backup: b}, b: {backup: c}, c: {backup: b}} | services.a.backup: backup services form a cycle that includes
@@ -179,7 +179,7 @@ class ConfigReaderTest {
                 data_dir: d
                 listen: "[::1]:1"
                 haproxy: {config: c, socket: s, master_socket: m, state_file: f, binary: b, max_connections: 10, timeout: {connect: 1s, client: 2s, server: 3s}, stats_page: "http://l/", trusted_proxies: "::1", global: g, defaults: d}
-                frontends: {f: {bind: ":1", tls: {certificate: f.pem, client_ca: ca.pem, alpn: h2}, default: w, frontend: x}}
+                frontends: {f: {bind: ":1", tls: {certificate: f.pem, client_ca: ca.pem, alpn: h2}, default: w, frontend: x, allow_ambiguous_paths: true}}
                 publish: [{tag: t, frontend: f, host: "{name}.org"}]
                 services:
                   w:
@@ -210,6 +210,7 @@ class ConfigReaderTest {
                     server_options: maxconn 1
                     frontend: x
                     backend: y
+                    allow_ambiguous_paths: true
                 """;
         ControllerConfig config = ConfigReader.parse(YAML, text);
         // Skip the generated backup service, which has no frontend or routes.

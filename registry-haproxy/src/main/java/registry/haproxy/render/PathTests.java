@@ -1,0 +1,64 @@
+package registry.haproxy.render;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * The tests of the request's path in a user's HAProxy lines.
+ *
+ * @param plain the tests, such as {@code path_beg /admin}, that can be repeated for a normalized path
+ * @param hasOther whether there is any other test, or a test that may see a rewritten path
+ */
+record PathTests(List<Plain> plain, boolean hasOther) {
+    /** A fetch of the path that starts a condition, sets a variable or names a backend. */
+    private static final Pattern TEST =
+            Pattern.compile("(?:(?<acl>\\{ |^acl \\S+ )|^use_backend \\S*\\[| set-var\\S* (\\S*\\[)?)"
+                    + "[\"']?(?<fetch>(path|url|base)q?(_(?<suffix>beg|dir|dom|end|len|reg|sub))?|capture\\.req\\.uri)"
+                    + "(?<arguments>([ ,\\]].*?)??)(?= }|$)");
+
+    /**
+     * The arguments of a plain test. A pattern with an escape, or one from a file, may never match a decoded path. The
+     * number is limited because HAProxy accepts only 64 words in a line.
+     */
+    private static final Pattern PLAIN_ARGUMENTS =
+            Pattern.compile("( -i)?(?<method> -m \\w+)?( -i)?( [^-% ][^% ]*){1,20}");
+
+    private static final Predicate<String> REWRITES_PATH = Pattern.compile(
+                    "http-request ((set|replace)-(path|pathq|uri)|normalize-uri|lua\\.\\S+)( .*)?")
+            .asMatchPredicate();
+
+    /**
+     * A plain test.
+     *
+     * @param original the fetch and its arguments
+     * @param arguments the arguments with which the same test applies to a variable
+     */
+    record Plain(String original, String arguments) {}
+
+    /** Finds the tests in lines that have no comments, and single spaces between words. */
+    static PathTests of(List<String> lines) {
+        boolean isRewritten = lines.stream().anyMatch(REWRITES_PATH);
+        List<Plain> plain = new ArrayList<>();
+        for (String line : lines) {
+            Matcher test = TEST.matcher(line);
+            while (test.find()) {
+                String fetch = test.group("fetch");
+                String arguments = test.group("arguments");
+                Matcher parsed = PLAIN_ARGUMENTS.matcher(arguments);
+                if (isRewritten || test.group("acl") == null || !fetch.matches("path(_.*)?") || !parsed.matches()) {
+                    return new PathTests(List.of(), true);
+                }
+                String method = " -m " + (fetch.equals("path") ? "str" : test.group("suffix"));
+                plain.add(new Plain(fetch + arguments, (parsed.group("method") == null ? method : "") + arguments));
+            }
+        }
+        return new PathTests(plain.stream().distinct().toList(), false);
+    }
+
+    boolean isEmpty() {
+        return plain.isEmpty() && !hasOther;
+    }
+}

@@ -1,0 +1,155 @@
+package registry.haproxy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.SoftAssertions.assertSoftly;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import registry.haproxy.config.ConfigReader;
+
+/** Tests that no spelling of a path escapes a user's rule, and that other paths reach the instance unchanged. */
+@Tag("verify")
+final class PathRulesTest extends ControllerFixture {
+    private static final String DENY = "http-request deny if { path_beg /admin/ }";
+
+    private static final List<String> ESCAPING = List.of(
+            "//admin/x",
+            "/./admin/x",
+            "/%61dmin/x",
+            "/admin%2fx",
+            "/%2Fadmin/x",
+            "/%2e/admin/x",
+            "/a/../admin/x",
+            "/a/%2e%2E/admin/x",
+            "/%61dmin/%zz%",
+            "/%61dmin/%00",
+            "/" + "/.".repeat(5000) + "/admin/x");
+
+    private static final List<String> AMBIGUOUS = List.of("/a%2Fb", "/a//b", "/a/./b", "/%7Ea");
+    private static final List<String> ORDINARY = List.of("/a%20b%C3%A9", "/100%", "/.well-known", "/a?b=//%2F/../");
+
+    /** What a frontend does with the {@link #ESCAPING} and the {@link #AMBIGUOUS} paths. */
+    private enum Rejects {
+        NONE,
+        ESCAPING,
+        BOTH
+    }
+
+    private record Entrance(String name, int port, String host, Rejects rejects) {}
+
+    private final List<Entrance> entrances = new ArrayList<>();
+    private final StringBuilder services = new StringBuilder();
+    private BackendServer backend;
+
+    @BeforeEach
+    void startBackend() throws IOException {
+        backend = new BackendServer("one");
+        registry.put("web", "w1", "127.0.0.1", backend.port());
+    }
+
+    @AfterEach
+    void closeBackend() throws IOException {
+        backend.close();
+    }
+
+    @Test
+    void protectsRulesOfServiceWithOwnFrontend() throws Exception {
+        bind("none", "backend: ['http-request set-header A %[path,length]', 'balance uri']", Rejects.NONE);
+        bind("front", "frontend: ['" + DENY + "']", Rejects.ESCAPING);
+        bind("back", "backend: ['" + DENY + "']", Rejects.ESCAPING);
+        bind("named", "backend: ['acl a path -i -m beg /ADMIN/ # why', http-request deny if a]", Rejects.ESCAPING);
+        bind("regex", "frontend: ['http-request deny if { path_reg ^/admin/ }']", Rejects.ESCAPING);
+        bind("allow", "frontend: ['http-request allow if !{ path_beg /admin/ }', http-request deny]", Rejects.ESCAPING);
+        bind("selects", "frontend: [use_backend back]", Rejects.ESCAPING);
+        bind("main", "backup: back", Rejects.ESCAPING);
+        bind("section", "slots: 2", Rejects.ESCAPING);
+        bind("converter", "backend: ['http-request deny if { path,lower -m beg /admin/ }']", Rejects.BOTH);
+        bind("base", "backend: ['http-request deny if { base_sub /admin/ }']", Rejects.BOTH);
+        bind("variable", "frontend: ['http-request set-var(txn.p) path']", Rejects.BOTH);
+        bind("rewrite", "frontend: ['http-request replace-path ^/v1(.*) \\1', '" + DENY + "']", Rejects.BOTH);
+        bind("opted-out", "allow_ambiguous_paths: true, frontend: ['" + DENY + "']", Rejects.NONE);
+        Files.writeString(
+                directory.resolve("template"),
+                "defaults\n@defaults\nbackend section\n mode http\n " + DENY + "\n@servers section\n");
+
+        start(configWith("template: template", services.toString()));
+
+        verifyEntrances();
+    }
+
+    @Test
+    void protectsOnlyServicesWithRulesInSharedFrontend() throws Exception {
+        route("none", "slots: 2", Rejects.NONE);
+        route("first", "backend: ['" + DENY + "']", Rejects.ESCAPING);
+        route("second", "backend: ['" + DENY + "']", Rejects.ESCAPING);
+        route("base", "backend: ['http-request deny if { base_sub /admin/ }']", Rejects.BOTH);
+        route("opted-out", "allow_ambiguous_paths: true, backend: ['" + DENY + "']", Rejects.NONE);
+        String frontends = shared("own", "default: none, frontend: ['" + DENY + "']", Rejects.ESCAPING)
+                + shared("fallback", "default: first", Rejects.ESCAPING)
+                + shared(
+                        "open",
+                        "default: first, allow_ambiguous_paths: true, frontend: ['" + DENY + "']",
+                        Rejects.NONE);
+
+        String text = text(services.toString()).replace("frontends:\n", "frontends:\n" + frontends);
+        start(ConfigReader.parse(directory.resolve("in.yaml"), text));
+
+        verifyEntrances();
+    }
+
+    private void bind(String key, String settings, Rejects rejects) {
+        int port = RealHaproxy.freePort();
+        services.append("%s: {service: web, bind: '127.0.0.1:%d', %s}\n".formatted(key, port, settings));
+        entrances.add(new Entrance(key, port, "x", rejects));
+    }
+
+    private void route(String key, String settings, Rejects rejects) {
+        services.append(
+                "%1$s: {service: web, route: {frontend: entrance, hosts: %1$s}, %2$s}\n".formatted(key, settings));
+        entrances.add(new Entrance(key, frontend, key, rejects));
+    }
+
+    private String shared(String key, String settings, Rejects rejects) {
+        int port = RealHaproxy.freePort();
+        entrances.add(new Entrance(key, port, "x", rejects));
+        return "  %s: {bind: '127.0.0.1:%d', %s}\n".formatted(key, port, settings);
+    }
+
+    private void verifyEntrances() {
+        for (Entrance entrance : entrances) {
+            await().untilAsserted(() -> assertThat(isAccepted(entrance, "/")).isTrue());
+        }
+        assertSoftly(softly -> entrances.forEach(entrance -> {
+            for (List<String> paths : List.of(ESCAPING, AMBIGUOUS, ORDINARY)) {
+                List<String> accepted = paths.stream()
+                        .filter(path -> isAccepted(entrance, path))
+                        .toList();
+                boolean isRejected = (paths.equals(ESCAPING) && entrance.rejects != Rejects.NONE)
+                        || (paths.equals(AMBIGUOUS) && entrance.rejects == Rejects.BOTH);
+                softly.assertThat(accepted).as(entrance.name).isEqualTo(isRejected ? List.of() : paths);
+            }
+            if (entrance.rejects != Rejects.NONE) {
+                softly.assertThat(isAccepted(entrance, "admin/x"))
+                        .as(entrance.name)
+                        .isFalse();
+            }
+        }));
+    }
+
+    private boolean isAccepted(Entrance entrance, String path) {
+        try {
+            return httpGet(entrance.port, entrance.host, path).endsWith("one")
+                    && backend.lastRequest().startsWith("GET " + path + " ");
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}
