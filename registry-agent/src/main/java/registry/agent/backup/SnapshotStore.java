@@ -19,7 +19,9 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -109,8 +111,38 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
 
     /** Returns a cluster's newest snapshot, or that of any cluster if {@code clusterId} is empty. */
     public Optional<Path> newestFile(Optional<String> clusterId, Instant now) throws IOException {
-        List<SnapshotFile> files = clusterId.isEmpty() ? listSnapshots(now) : listSnapshots(clusterId.get(), now);
+        String cluster = clusterId.isPresent()
+                ? clusterId.get()
+                : listSnapshots(now).stream()
+                        .findFirst()
+                        .map(SnapshotFile::clusterId)
+                        .orElse("");
+        List<SnapshotFile> files = listSnapshots(cluster, now);
+        if (files.stream().anyMatch(file -> file.time().isAfter(now))) {
+            files = sortByIndex(files, Long.MAX_VALUE);
+        }
         return files.stream().findFirst().map(SnapshotFile::file);
+    }
+
+    /**
+     * Sorts one cluster's snapshots by their Raft index, highest first. Their times cannot show whether a clock is
+     * behind now or was ahead earlier. Keeps the given order if a file is unreadable, or if an index exceeds
+     * {@code currentIndex}, which means that the servers have been reverted.
+     */
+    private static List<SnapshotFile> sortByIndex(List<SnapshotFile> files, long currentIndex) {
+        Map<SnapshotFile, Long> indexes = new HashMap<>();
+        for (SnapshotFile each : files) {
+            try (InputStream in = Files.newInputStream(each.file)) {
+                indexes.put(each, SnapshotArchive.readInfo(in).index());
+            } catch (IOException _) {
+                return files;
+            }
+        }
+        return indexes.values().stream().anyMatch(index -> index > currentIndex)
+                ? files
+                : files.stream()
+                        .sorted(Comparator.comparing(indexes::get, Comparator.reverseOrder()))
+                        .toList();
     }
 
     private List<SnapshotFile> listSnapshots(String clusterId, Instant now) throws IOException {
@@ -119,7 +151,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
                 .toList();
     }
 
-    /** Lists the snapshots of all clusters, newest first. */
+    /** Lists the snapshots of all clusters in the order of {@link FileTimes#newestFirst}. */
     private List<SnapshotFile> listSnapshots(Instant now) throws IOException {
         List<SnapshotFile> all = new ArrayList<>();
         if (!Files.isDirectory(directory)) {
@@ -178,7 +210,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
                 Files.deleteIfExists(file);
             }
         }
-        prune(info.clusterId(), Instant.ofEpochSecond(0, saved.id()));
+        prune(info, Instant.ofEpochSecond(0, saved.id()));
         return saved;
     }
 
@@ -241,8 +273,8 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         }
     }
 
-    private void prune(String clusterId, Instant now) throws IOException {
-        var files = new ArrayList<>(listSnapshots(clusterId, now));
+    private void prune(ArchiveInfo saved, Instant now) throws IOException {
+        var files = new ArrayList<>(sortByIndex(listSnapshots(saved.clusterId(), now), saved.index()));
         // With a command, every start saves a snapshot. Make room by deleting the previous one if that leaves a gap of
         // less than an interval, or a crash loop would push all older snapshots out of retention.
         if (hasCommand()

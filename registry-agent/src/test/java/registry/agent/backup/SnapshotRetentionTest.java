@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -20,7 +21,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.backup.SnapshotScheduler.Outcome.NotDue;
+import registry.agent.backup.SnapshotScheduler.Outcome.Saved;
 import registry.agent.config.SnapshotAgentConfig;
 import registry.common.task.VirtualClock;
 import registry.server.fsm.Fsm;
@@ -31,7 +34,7 @@ import registry.server.state.State;
 /**
  * Tests retention with servers that share a directory. The servers restart, fail to save, change clusters and have
  * wrong clocks, in random order. After every step, the directory must hold exactly the last {@code retain} snapshots of
- * every cluster that has ever existed. Once a clock is wrong, it must hold as many, and among them the one just saved.
+ * every cluster that has ever existed.
  */
 class SnapshotRetentionTest {
     private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
@@ -104,11 +107,7 @@ class SnapshotRetentionTest {
                 case 2 -> server.clusterId = "first-" + step;
                 case 3 -> server.clusterId = servers.get(random.nextInt(servers.size())).clusterId;
                 case 4 -> server.clusterId = "";
-                case 5 -> {
-                    if (step > STEPS / 2) {
-                        server.clock.setNow(START.plus(Duration.ofDays(random.nextInt(-9, 9))));
-                    }
-                }
+                case 5 -> server.clock.setNow(START.plus(Duration.ofDays(random.nextInt(-9, 9))));
                 default ->
                     servers.forEach(each -> each.clock.setNow(each.clock.now().plus(INTERVAL)));
             }
@@ -116,15 +115,7 @@ class SnapshotRetentionTest {
 
             boolean hasAttempted = !(server.scheduler.saveIfDue() instanceof NotDue);
 
-            Map<String, List<Long>> stored = stored();
-            String where = "seed %d, step %d".formatted(seed, step);
-            if (step <= STEPS / 2) {
-                assertThat(stored).as(where).isEqualTo(expected);
-            }
-            expected.forEach((cluster, kept) -> assertThat(stored.get(cluster))
-                    .as(where)
-                    .hasSameSizeAs(kept)
-                    .contains(kept.getLast()));
+            assertThat(stored()).as("seed %d, step %d", seed, step).isEqualTo(expected);
             if (server.clusterId.isEmpty()) {
                 assertThat(hasAttempted).as("a server without a cluster saves").isFalse();
             }
@@ -152,9 +143,56 @@ class SnapshotRetentionTest {
                     .hasFileName("consul-" + now.getEpochSecond() + "000000000-first.snap");
             assertThat(server.newScheduler().saveIfDue()).isInstanceOf(NotDue.class);
         }
-        assertThat(stored().get("first"))
-                .as("the misdated snapshot is deleted first")
-                .containsExactly(1L, 3L, 4L);
+        assertThat(stored().get("first")).containsExactly(2L, 3L, 4L);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"1970-01-01T00:00:00Z", "2026-01-01T01:30:00Z"})
+    void keepsAndRecommendsTheLastSnapshotsWhileClockIsBehind(Instant behind) throws Exception {
+        retain = 4;
+        var server = new Server();
+        var store = new SnapshotStore(new SnapshotAgentConfig(INTERVAL, retain, dir, ""), dir);
+        saveHourly(server, START, 4);
+        assertThat(store.newestFile(Optional.empty(), behind))
+                .isPresent()
+                .isEqualTo(store.newestFile(Optional.empty(), server.clock.now()));
+
+        saveHourly(server, behind, 1);
+        assertThat(stored().get("first")).containsExactly(2L, 3L, 4L, 5L);
+        saveHourly(server, START.plus(Duration.ofDays(1)), 1);
+        assertThat(stored().get("first")).containsExactly(3L, 4L, 5L, 6L);
+    }
+
+    @Test
+    void keepsTheLastSnapshotsAfterIndexWasReverted() throws Exception {
+        retain = 3;
+        var server = new Server();
+        serialNumber = 100;
+        saveHourly(server, START, 3);
+
+        serialNumber = 0;
+        saveHourly(server, START.plus(Duration.ofDays(1)), 2);
+
+        assertThat(stored().get("first")).containsExactly(1L, 2L, 103L);
+    }
+
+    @Test
+    void deletesDamagedSnapshotByItsTime() throws Exception {
+        retain = 2;
+        var server = new Server();
+        Path damaged = Files.writeString(dir.resolve("consul-1-first.snap"), "damaged");
+
+        saveHourly(server, START, 1);
+        assertThat(damaged).exists();
+        saveHourly(server, START.plus(INTERVAL), 1);
+        assertThat(damaged).doesNotExist();
+    }
+
+    private static void saveHourly(Server server, Instant start, int count) throws InterruptedException {
+        for (int i = 0; i < count; i++) {
+            server.clock.setNow(start.plus(INTERVAL.multipliedBy(i)));
+            assertThat(server.scheduler.saveIfDue()).isInstanceOf(Saved.class);
+        }
     }
 
     @Test
@@ -190,11 +228,11 @@ class SnapshotRetentionTest {
                 .isEqualTo(store.newestFile(Optional.of("second"), server.clock.now()));
     }
 
-    /** Reads the serial numbers from the archives, in the order of their file names. */
+    /** Reads the serial numbers from the archives, in ascending order. */
     private Map<String, List<Long>> stored() throws IOException {
         Map<String, List<Long>> stored = new HashMap<>();
         try (var files = Files.list(dir)) {
-            for (Path file : files.sorted().toList()) {
+            for (Path file : files.toList()) {
                 try (InputStream in = Files.newInputStream(file)) {
                     ArchiveInfo info = SnapshotArchive.inspect(in).info();
                     stored.computeIfAbsent(info.clusterId(), _ -> new ArrayList<>())
@@ -202,6 +240,7 @@ class SnapshotRetentionTest {
                 }
             }
         }
+        stored.values().forEach(Collections::sort);
         return stored;
     }
 }

@@ -80,6 +80,19 @@ public final class SnapshotArchive {
     }
 
     /**
+     * Reads only the metadata, without verifying the archive. Closes the stream.
+     *
+     * @throws IOException if the metadata is invalid
+     */
+    public static ArchiveInfo readInfo(InputStream archive) throws IOException {
+        try (var in = new DataInputStream(new GZIPInputStream(archive))) {
+            return info(in);
+        } catch (UncheckedIOException | IllegalArgumentException e) {
+            throw new IOException("failed to read snapshot: " + e.getMessage(), e);
+        }
+    }
+
+    /**
      * Verifies an archive's checksum and returns its summary, without decoding its rows.
      *
      * @throws IOException if the archive is invalid
