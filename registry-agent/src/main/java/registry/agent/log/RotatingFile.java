@@ -95,9 +95,12 @@ final class RotatingFile extends OutputStream {
     @Override
     public void write(byte[] line, int offset, int count) throws IOException {
         boolean isFull = config.rotateBytes() > 0 && length >= config.rotateBytes();
-        // The age is negative if the clock has been set back.
-        Duration age = Duration.between(created, clock.now());
-        if (isFull || age.abs().compareTo(config.rotateDuration()) >= 0) {
+        Instant now = clock.now();
+        if (now.isBefore(created)) {
+            // The clock has been set back. If it is wrong, rotating now would make this file look like the oldest.
+            created = now;
+        }
+        if (isFull || !now.isBefore(created.plus(config.rotateDuration()))) {
             rotate();
         }
         if (reopenRequested) {
@@ -145,7 +148,7 @@ final class RotatingFile extends OutputStream {
             if (config.rotateMaxFiles() < 0) {
                 Files.deleteIfExists(file);
             } else {
-                Files.move(file, file.resolveSibling(stem + "-" + nanos(renamedAt) + extension));
+                Files.move(file, file.resolveSibling("%s-%019d%s".formatted(stem, nanos(renamedAt), extension)));
             }
             if (config.rotateMaxFiles() != 0) {
                 deleteOldest(Math.max(0, config.rotateMaxFiles()));

@@ -87,7 +87,30 @@ class RotatingFileTest {
                 .first()
                 .asString()
                 .startsWith("consul-" + clock.now().getEpochSecond());
-        assertThat(directory.resolve(names().getFirst())).hasContent("corrected\nslightly behind");
+        assertThat(directory.resolve(names().getFirst())).hasContent("ahead\ncorrected\nslightly behind");
+    }
+
+    @Test
+    void keepsLogFromBeforeBootIn1970() throws IOException {
+        var config = new LogFile(directory + "/", 0, DAY, 1);
+        Instant start = clock.now();
+        log(config, "before");
+        clock.setNow(Instant.EPOCH);
+        try (var file = new RotatingFile(config, clock)) {
+            write(file, "booted");
+            clock.setNow(start.plusSeconds(60));
+            write(file, "corrected");
+        }
+        assertThat(names()).hasSize(2);
+        assertThat(directory.resolve(names().getFirst())).hasContent("before\nbooted");
+    }
+
+    @Test
+    void limitsRotatedFilesIn1970() throws IOException {
+        clock.setNow(Instant.EPOCH.plusSeconds(10));
+        log(new LogFile(directory + "/", 1, DAY, 1), "1", "2", "3", "4");
+        assertThat(names()).hasSize(2);
+        assertThat(directory.resolve(names().getFirst())).hasContent("3");
     }
 
     @ParameterizedTest
