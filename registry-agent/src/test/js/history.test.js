@@ -78,7 +78,7 @@ test('statusPeriods covers only the time in which an instance was registered', (
 });
 
 test('statusPeriods shows no failure for a check without a result', () => {
-    const Output = 'No result yet. The check is new, or its TTL lapsed while the agent was down.';
+    const Output = 'No result yet. The check is new, or a restart or outage has interrupted it.';
     const silent = [{CheckID: 'ttl', Status: 'critical', Output}];
     assert.deepEqual(spans(statusPeriods([registration(10)], silent, 40)), ['10-40 passing']);
 

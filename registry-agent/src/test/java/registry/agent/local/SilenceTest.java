@@ -170,6 +170,18 @@ class SilenceTest {
         assertListedAsSilent("alias", false);
     }
 
+    /** After the outage, anti-entropy can be faster than the next run of the alias. */
+    @Test
+    void passingRemoteAliasIsSilentWhileNoServerResponds() throws Exception {
+        setRemote("passing", "");
+        apply("reload", service("web", "web", Checks.alias("alias", "n2", "db")));
+        await(() -> assertThat(servers.status("n1", "alias")).isEqualTo("passing"));
+
+        servers.down();
+
+        await(() -> assertThat(local.state.checks().get("alias").isSilent()).isTrue());
+    }
+
     private static ServiceDefinition web(String... checkIds) {
         return service(
                 "web", "web", Stream.of(checkIds).map(id -> Checks.ttl(id, TTL)).toArray(CheckDefinition[]::new));

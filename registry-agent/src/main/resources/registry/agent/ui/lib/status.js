@@ -25,7 +25,7 @@ export const isMaintenanceCheck = checkId =>
 
 /** Returns whether a check is critical only because it has no result yet. See HealthCheck.java. */
 export const isSilent = ({Status, Output}) => Status === 'critical'
-    && Output === 'No result yet. The check is new, or its TTL lapsed while the agent was down.';
+    && Output === 'No result yet. The check is new, or a restart or outage has interrupted it.';
 
 /** The catalog accepts any string as a status. An unknown one counts as a warning. */
 export const countedAs = status => ['passing', 'critical'].includes(status) ? status : 'warning';
