@@ -100,7 +100,7 @@ fi
 %posttrans -n registry-haproxy
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload || :
-    systemctl try-restart registry-haproxy.service || :
+    /usr/lib/registry-haproxy/bin/restart-service || :
 fi
 
 %pre -n registry-as-consul

@@ -86,6 +86,7 @@ page registry-cli.jar man registry.cli.ManualPages | gzip -9n >"$agent/usr/share
 # runtime of the registry-agent package.
 mkdir -p "$haproxy/usr/bin" "$haproxy/$units" "$haproxy/$bash_completions" "$haproxy/usr/share/man/man1" "$haproxy/etc" "$haproxy/$lib-haproxy/bin" \
     "$haproxy/$lib-haproxy/lib"
+cp -R deploy/packages/haproxy/. "$haproxy"
 cp "$home/etc/registry-haproxy.yaml" "$haproxy/etc"
 cp -p "$home/bin/registry-haproxy" "$haproxy/$lib-haproxy/bin"
 launcher_files "$haproxy/$lib-haproxy/lib"
