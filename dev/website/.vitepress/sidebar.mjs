@@ -126,6 +126,7 @@ const sections = {
     'Storage': 'internals/storage',
     'Sessions and locks': 'internals/sessions',
     'Transactions': 'internals/transactions',
+    'HAProxy controller': 'internals/haproxy-controller',
     'Threads and locks': 'internals/concurrency',
     'Performance': 'internals/performance',
     'Native executable': 'internals/native',

@@ -1,13 +1,19 @@
 package registry.haproxy;
 
 import java.io.IOException;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import registry.common.cli.Flags;
 import registry.common.os.Signal;
+import registry.common.os.TextFiles;
 import registry.common.task.Clock;
 import registry.haproxy.config.ConfigSource;
 import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.InvalidConfigException;
 import registry.haproxy.status.EditVerdict;
 
 /** The {@code reload} command, which makes the controller read its file again and waits for the {@link EditVerdict}. */
@@ -17,21 +23,21 @@ final class ReloadCommand {
 
     private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
-    private final Path dataDir;
-    private final Clock clock;
-    private final long deadline;
+    private static final Pattern DATA_DIR =
+            Pattern.compile("(?m)^[^#\\n]*?\\bdata_dir[\"']?\\s*:\\s*[\"']?([^\\s\"',}]+)");
 
-    private ReloadCommand(Path dataDir, Clock clock) {
-        this.dataDir = dataDir;
-        this.clock = clock;
-        this.deadline = clock.nanos() + TIMEOUT.toNanos();
-    }
+    private ReloadCommand() {}
 
     static int run(Flags flags) throws IOException, InterruptedException {
-        ControllerConfig config = CommonFlags.readConfig(flags);
-        SocketPaths.validateGenerated(config);
-        EditVerdict verdict = new ReloadCommand(config.dataDir(), Clock.SYSTEM)
-                .reload(ConfigSource.of(config).fingerprint());
+        ControllerConfig config;
+        try {
+            config = CommonFlags.readConfig(flags);
+            SocketPaths.validateGenerated(config);
+        } catch (InvalidConfigException e) {
+            reportInvalid(CommonFlags.configFile(flags));
+            throw e;
+        }
+        EditVerdict verdict = reload(config.dataDir(), ConfigSource.of(config).fingerprint());
         if (!verdict.live()) {
             System.err.println(CommonFlags.configFile(flags) + ": " + verdict.reason());
             return ExitCode.FAILURE;
@@ -40,41 +46,48 @@ final class ReloadCommand {
         return 0;
     }
 
-    private EditVerdict reload(String fingerprint) throws IOException, InterruptedException {
-        EditVerdict before = await(
-                verdict -> HaproxyController.isController(verdict.pid(), dataDir),
-                "found no process to signal; run this command in the container of registry-haproxy");
-        hangUp(before.pid());
-        return await(
-                verdict -> (verdict.pid() != before.pid() || verdict.reading() > before.reading())
-                        && (verdict.fingerprint() == null || fingerprint.equals(verdict.fingerprint()))
-                        && (verdict.live() || verdict.reason() != null),
-                "the file is not in effect after 60 seconds; check that registry-haproxy runs with this file, "
-                        + "and see \"registry-haproxy status\"");
+    /** Makes the controller read an invalid file, so that monitoring reports it before it prevents a start. */
+    private static void reportInvalid(Path file) throws InterruptedException {
+        try {
+            Matcher setting = DATA_DIR.matcher(TextFiles.read(file));
+            reload(file.resolveSibling(setting.find() ? setting.group(1) : "/var/lib/registry-haproxy"), null);
+        } catch (IOException | InvalidPathException e) {
+            // The error in the file is the one to print.
+        }
     }
 
-    private interface Condition {
-        boolean test(EditVerdict verdict) throws IOException;
-    }
-
-    private EditVerdict await(Condition condition, String timeoutError) throws IOException, InterruptedException {
-        while (clock.nanos() - deadline < 0) {
+    /** Signals the controller, and returns its verdict on the file with this fingerprint, or on any if it is null. */
+    private static EditVerdict reload(Path dataDir, @Nullable String fingerprint)
+            throws IOException, InterruptedException {
+        EditVerdict before = null;
+        long deadline = Clock.SYSTEM.nanos() + TIMEOUT.toNanos();
+        while (Clock.SYSTEM.nanos() - deadline < 0) {
             EditVerdict verdict = EditVerdict.read(dataDir);
-            if (verdict != null && condition.test(verdict)) {
+            if (verdict != null
+                    && before != null
+                    && (verdict.pid() != before.pid() || verdict.reading() > before.reading())
+                    && (fingerprint == null
+                            || verdict.fingerprint() == null
+                            || fingerprint.equals(verdict.fingerprint()))
+                    && (verdict.live() || verdict.reason() != null)) {
                 return verdict;
-            }
-            if (!HaproxyController.isRunning(dataDir)) {
+            } else if (verdict != null && before == null && HaproxyController.isController(verdict.pid(), dataDir)) {
+                before = verdict;
+                if (!Signal.HUP.send(verdict.pid())) {
+                    throw new IOException(
+                            "failed to signal process " + verdict.pid() + "; run this command as its user");
+                }
+            } else if (!HaproxyController.isRunning(dataDir)) {
                 throw new IOException(
                         "registry-haproxy is not running with data_dir %s; start or restart it".formatted(dataDir));
             }
-            clock.sleep(POLL_INTERVAL);
+            Clock.SYSTEM.sleep(POLL_INTERVAL);
         }
-        throw new IOException(timeoutError);
-    }
-
-    private static void hangUp(long pid) throws IOException {
-        if (!Signal.HUP.send(pid)) {
-            throw new IOException("failed to signal process %d; run this command as its user".formatted(pid));
-        }
+        throw new IOException(
+                before == null
+                        ? "found no process to signal; restart registry-haproxy if you have upgraded it, "
+                                + "or run this command in its container"
+                        : "the file is not in effect after 60 seconds; check that registry-haproxy runs with this file, "
+                                + "and see \"registry-haproxy status\"");
     }
 }

@@ -45,14 +45,16 @@ final class RunCommand {
 
     private static synchronized void reloadConfig(Flags flags, HaproxyController controller) {
         try {
-            controller.updateConfig(CommonFlags.readConfig(flags));
+            ControllerConfig config = CommonFlags.readConfig(flags);
+            SocketPaths.validateGenerated(config);
+            controller.updateConfig(config);
             log.info("reloaded configuration: path={}", CommonFlags.configFile(flags));
         } catch (InvalidConfigException e) {
             log.error(
                     "failed to reload configuration, keeping the previous one: path={} errors:\n{}",
                     CommonFlags.configFile(flags),
                     e.getMessage());
-            controller.recordInvalidConfig(String.valueOf(e.getMessage()));
+            controller.recordInvalidConfig(String.valueOf(e.getMessage()).replace("\n", "; "));
         }
     }
 

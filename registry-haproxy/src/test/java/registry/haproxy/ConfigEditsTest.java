@@ -249,6 +249,22 @@ final class ConfigEditsTest extends ControllerFixture {
 
     @Test
     @Tag("verify")
+    void stopDuringFailingReloadLeavesFileThatHaproxyCanStartWith() throws IOException {
+        begin(withEntry("v1", "*/api/"));
+        submit(withEntry("v2", "*/api/"), Fault.PORT_IN_USE, false);
+        await().until(() -> file().contains("frontend extra") || status().contains("not load"));
+
+        controller.detach();
+
+        assertThat(file()).doesNotContain("frontend extra");
+        awaitResponsesOf(running);
+        // Another attempt would make HAProxy refuse connections, which is a violation from here on.
+        start(submitted);
+        awaitRefusal();
+    }
+
+    @Test
+    @Tag("verify")
     void routeChangesDuringOutageAndSurvivesRestart() throws IOException {
         begin(withEntry("v1", "*/api/"));
         registry.stop();
@@ -398,7 +414,7 @@ final class ConfigEditsTest extends ControllerFixture {
         }
     }
 
-    /** Restarts a program. The controller starts with the last file, and tries to apply it again. */
+    /** Restarts a program. The controller starts with the last file. */
     private void restart(Restart kind, Fault fault) throws IOException {
         log.add("restart " + kind);
         if (kind == Restart.NONE) {
@@ -470,11 +486,18 @@ final class ConfigEditsTest extends ControllerFixture {
                     .allMatch(request -> isSelected(request, send(request), List.of(running)));
             awaitResponsesOf(running);
             restart(restart, Fault.NONE);
-            awaitVerdict(verdict -> String.valueOf(verdict.reason()).contains("waits until"));
+            awaitVerdict(
+                    verdict -> String.valueOf(verdict.reason()).matches("(?s).*(waits|timed out waiting) until.*"));
             awaitResponsesOf(running);
             allow(next);
         }
         registry.start();
+        if (waits && EditVerdict.read(submitted.dataDir()).reading() > 0) {
+            // Only the edit of a start outlasts an outage.
+            awaitResponsesOf(running);
+            allow(next);
+            controller.updateConfig(submitted);
+        }
         awaitApplied(next);
         return waits;
     }

@@ -256,9 +256,9 @@ final class ControllerFaultTest extends ControllerFixture {
     /** The service {@code web} has no instance, so its first result is empty. */
     @ParameterizedTest
     @CsvSource({
-        "true, '', until the query for this backend succeeds",
+        "true, '', until the query for the backend web succeeds",
         "true, 'publish: [{tag: t, frontend: entrance, host: \"{name}.org\"}]', until an agent has listed",
-        "false, '', until the query for this backend succeeds"
+        "false, '', until the query for the backend web succeeds"
     })
     void firstStartKeepsUserConfigurationUntilQueriesSucceed(boolean isReachable, String publish, String problem)
             throws Exception {

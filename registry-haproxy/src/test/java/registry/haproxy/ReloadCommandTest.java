@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
@@ -14,8 +15,13 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.status.EditVerdict;
 
-/** Runs {@code reload} against a controller in another process. */
+/** Tests the {@code reload} command, and the verdicts for which it waits. */
 @Tag("verify")
 final class ReloadCommandTest extends ControllerFixture {
     @Test
@@ -33,8 +39,15 @@ final class ReloadCommandTest extends ControllerFixture {
                 assertThat(reload(text(web("service: shop")))).startsWith("0 ");
                 assertThat(httpGet(frontend, "x", "/")).endsWith("two");
 
-                assertThat(reload(text(web("backend: typo")))).startsWith("1 ").contains("typo", "keeps trying");
+                assertThat(reload(text(web("backend: typo")))).startsWith("1 ").contains("typo", "reload again");
                 assertThat(status()).contains("the edit is not applied");
+
+                for (String invalid : List.of(text(web("balanse: first")), text(web("")) + "[")) {
+                    assertThat(reload(invalid)).startsWith("2 ");
+                    assertThat(status()).contains("the edit is not applied: " + directory.resolve("input.yaml"));
+                    assertThat(reload(text(web("service: shop")))).startsWith("0 ");
+                    assertThat(status()).contains("\"problem\": null");
+                }
 
                 String withPort;
                 try (var used = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
@@ -70,6 +83,101 @@ final class ReloadCommandTest extends ControllerFixture {
 
         await().until(() -> serial(certificate), serial -> !serial.isEmpty() && !serial.equals(before));
         await().until(() -> status().contains("typo"));
+    }
+
+    @Test
+    void succeedsOnlyIfCertificateOnDiskIsServed() throws Exception {
+        Path certificate = directory.resolve("own.pem");
+        TestCertificate.write(certificate, directory.resolve("ca.pem"));
+        ControllerConfig config = config(web("tls: {certificate: own.pem}"));
+        start(config);
+        assertThat(awaitVerdict(0).live()).isTrue();
+        String before = serial(certificate);
+
+        Files.delete(certificate);
+        assertThat(submit(config).reason()).contains("is blocked", "own.pem");
+        Files.writeString(certificate, "no key");
+        assertThat(submit(config).reason()).contains("is blocked", "own.pem");
+
+        Path renewed = Files.createDirectory(directory.resolve("renewed")).resolve("own.pem");
+        TestCertificate.write(renewed, directory.resolve("ca.pem"));
+        Files.move(renewed, certificate, StandardCopyOption.REPLACE_EXISTING);
+        assertThat(submit(config).live()).isTrue();
+        assertThat(serial(certificate)).isNotEmpty().isNotEqualTo(before);
+    }
+
+    @Test
+    void waitsForSwitchOfTrafficButNotForUnhealthyInstance() throws Exception {
+        try (var blue = new BackendServer("blue");
+                var green = new BackendServer("green")) {
+            String meta = "\"Meta\":{\"color\":\"%s\"}";
+            registry.putWith("web", "b", blue.port(), meta.formatted("blue"));
+            registry.putWith("web", "g", green.port(), meta.formatted("green"));
+            registry.putWith("web", "r", RealHaproxy.freePort(), meta.formatted("red"));
+            String split = "split: [{meta: {color: %s}, percent: 100}]";
+            start(web(split.formatted("blue")));
+            assertThat(awaitVerdict(0).live()).isTrue();
+
+            for (String color : List.of("green", "blue")) {
+                assertThat(submit(config(web(split.formatted(color)))).live()).isTrue();
+                assertThat(httpGet(frontend, "x", "/")).endsWith(color);
+            }
+            assertThat(submit(config(web(split.formatted("red")))).live()).isTrue();
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"default_backend web, http-request deny, 1", "'', '', 0"})
+    void restartReloadsHaproxyOnlyAfterManualChange(String line, String replacement, int reloads) throws Exception {
+        try (var one = new BackendServer("one")) {
+            registry.put("web", "w1", "127.0.0.1", one.port());
+            start(web(""));
+            assertThat(awaitVerdict(0).live()).isTrue();
+            controller.detach();
+            Files.writeString(directory.resolve("haproxy.cfg"), file().replace(line, replacement));
+            reload();
+
+            start(web(""));
+
+            assertThat(awaitVerdict(0).live()).isTrue();
+            assertThat(httpGet(frontend, "x", "/")).endsWith("one");
+            assertThat(controller.report().path("reloads").asInt()).isEqualTo(reloads);
+        }
+    }
+
+    /** HAProxy and another server swap their ports, and the host then reboots. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void editThatFailedToLoadIsUsedIfAcceptedPortIsTaken(boolean supervise) throws Exception {
+        start(web(""));
+        assertThat(awaitVerdict(0).live()).isTrue();
+        int port = RealHaproxy.freePort();
+        ControllerConfig swapped = config("web: {bind: '127.0.0.1:%d'}".formatted(port));
+        try (var _ = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+            assertThat(submit(swapped).reason()).contains("could not load");
+        }
+        controller.close();
+
+        try (var _ = new ServerSocket(frontend, 1, InetAddress.getLoopbackAddress())) {
+            controller = new HaproxyController(swapped, supervise, Redirect.DISCARD);
+            controller.start();
+
+            await().until(() -> file().contains(":" + port) && RealHaproxy.isListening(port) == supervise);
+        }
+    }
+
+    private EditVerdict submit(ControllerConfig config) {
+        long reading = EditVerdict.read(config.dataDir()).reading() + 1;
+        controller.updateConfig(config);
+        return awaitVerdict(reading);
+    }
+
+    private EditVerdict awaitVerdict(long reading) {
+        return await().until(
+                        () -> EditVerdict.read(directory.resolve("data")),
+                        verdict -> verdict != null
+                                && verdict.reading() == reading
+                                && (verdict.live() || verdict.reason() != null));
     }
 
     private String serial(Path certificate) throws IOException {

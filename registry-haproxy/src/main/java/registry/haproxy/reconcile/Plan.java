@@ -2,11 +2,14 @@ package registry.haproxy.reconcile;
 
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.DesiredState.Availability;
@@ -30,16 +33,16 @@ import registry.haproxy.runtime.Worker;
  * The decisions of one pass, which {@link Planner} has made.
  *
  * @param seen the state of HAProxy on which the decisions are based
- * @param services the services of the {@linkplain Renderers.Choice#current current} configuration, each with the
- *     instances that HAProxy should have
+ * @param services the services of the {@linkplain Configurations.Renderers#current current} configuration, each with
+ *     the instances that HAProxy should have
  * @param slotPlans the changes to the servers of each backend that HAProxy has
  * @param reservePlans the changes to the reserve slots of those backends
  * @param layout the servers to list in {@code haproxy.cfg}
  * @param target the structure that HAProxy should run
+ * @param edit the state of the edit after this pass
  * @param reload the state of the reload after this pass
  * @param reloadReason why HAProxy must reload although its structure is unchanged, or null
- * @param hasCandidate whether the configuration file had not been accepted when the pass started
- * @param obstacle why the {@link Candidate} cannot be tried, or null
+ * @param hasEdit whether the configuration file had not been accepted when the pass started
  */
 public record Plan(
         Observation seen,
@@ -48,18 +51,21 @@ public record Plan(
         List<SlotPlan> reservePlans,
         SlotLayout layout,
         Structure target,
+        EditState edit,
         ReloadState reload,
         @Nullable String reloadReason,
-        boolean hasCandidate,
-        @Nullable String obstacle,
+        boolean hasEdit,
         List<String> problems) {
     /** Returns the plan that a controller would make if it started now. */
     public static Plan dryRun(ControllerConfig config, DesiredState desired, @Nullable Worker worker) {
-        var seen = new Observation(worker, null, false, false, null, new ConfigWriter.Written(0, null, null), null);
-        var state = new ReloadState(config.haproxy().installation().config(), null, 0);
-        var configs = new Renderers.Choice(new ConfigRenderer(config), null);
-        return new Planner(configs, services -> desired.views(services, usable(worker)), seen, state, new SlotHistory())
-                .plan(0);
+        var seen = new Observation(
+                worker, null, false, false, null, new ConfigWriter.Written(0, null, null), null, null, false);
+        var state = new ReloadState(config.haproxy().installation().config(), null, null, 0);
+        var configs = new Configurations.Renderers(new ConfigRenderer(config), null, true);
+        var file = new PublishedServices(config, List.of(), desired);
+        var edit = EditState.start(new Configurations.Reading(0, file, null, List.of(), null), null, false, 0);
+        Availability usable = usable(worker);
+        return new Planner(configs, each -> desired.views(each, usable), seen, edit, state, new SlotHistory()).plan(0);
     }
 
     /** Returns the servers to which a worker can send requests. */
@@ -159,8 +165,7 @@ public record Plan(
                 reload.running(),
                 layout,
                 checkStates(onDisk),
-                seen.worker() == null ? seen.written().version() : seen.loadedVersion(),
-                reload.triedEdit());
+                seen.worker() == null ? seen.written().version() : seen.loadedVersion());
     }
 
     /** Returns the last known servers by backend. A renamed service keeps its check results. */
@@ -207,10 +212,37 @@ public record Plan(
         return reloadReason != null || seen.loadedVersion() != target.version();
     }
 
+    /** Returns whether an accepted edit is complete: HAProxy sends the traffic where the written files say. */
+    boolean isServed() {
+        Worker worker = seen.worker();
+        Structure running = reload.running();
+        return edit.phase() == EditState.Phase.ACCEPTED
+                && !hasEdit
+                && worker != null
+                && seen.written().layout() != null
+                && reload.isSettled()
+                && running != null
+                && running.hasSameText(target)
+                && changes().isEmpty()
+                && handovers().isEmpty()
+                && slotPlans.stream().noneMatch(plan -> plan.isBridging() || awaitsSubset(plan, worker));
+    }
+
+    /** Returns whether a backend, or a subset of its split, has no server up only because a first check is pending. */
+    private static boolean awaitsSubset(SlotPlan plan, Worker worker) {
+        Function<Endpoint, Health> health = health(worker.slots(plan.service().key()));
+        Map<Integer, Set<Health>> subsets = new HashMap<>();
+        Stream.concat(plan.placed().values().stream(), plan.unplaced().stream())
+                .filter(each -> each.takesRequests() && health.apply(each.endpoint()) != Health.FAILED)
+                .forEach(each -> subsets.computeIfAbsent(each.subset(), _ -> new HashSet<>())
+                        .add(health.apply(each.endpoint())));
+        return subsets.values().stream().anyMatch(states -> !states.contains(Health.UP));
+    }
+
     /** Returns whether HAProxy runs the latest configuration with the desired servers. */
     boolean isConverged() {
         return seen.worker() != null
-                && !hasCandidate
+                && !hasEdit
                 && !needsReload()
                 && slotPlans.stream().allMatch(SlotPlan::isEmpty);
     }

@@ -20,6 +20,7 @@ import registry.haproxy.catalog.ServerWeights;
 import registry.haproxy.config.ConfigSource;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.ControllerConfig.Subset;
+import registry.haproxy.reconcile.Configurations.Renderers;
 import registry.haproxy.reload.Observation;
 import registry.haproxy.reload.ReloadState;
 import registry.haproxy.render.CheckPolicy.Admission;
@@ -37,8 +38,8 @@ import registry.haproxy.runtime.Worker;
  *   <li>For each backend that HAProxy has, plan the changes to its servers, which need no reload. A backend follows
  *       only the service of the structure that its worker has loaded.
  *   <li>Render the {@link Structure} of the accepted configuration, with the slots that each backend needs.
- *   <li>Do the same for the {@link Candidate}, unless it has to wait. If it needs no reload, accept it.
- *   <li>Pass the structures to {@link ReloadState}, which reloads HAProxy if it runs a different one.
+ *   <li>Do the same for an {@link Edit}, unless it has been refused.
+ *   <li>Pass both to {@link EditState}, which chooses the structure that {@link ReloadState} brings into HAProxy.
  *   <li>List the servers of the structure that is on disk.
  * </ol>
  *
@@ -50,9 +51,10 @@ final class Planner {
     /** The instances to list in the file: those that have a slot, by number, and the others. */
     private record Listing(Map<Integer, DesiredServer> placed, List<DesiredServer> unplaced) {}
 
-    private final Renderers.Choice configs;
+    private final Renderers configs;
     private final Function<List<ServiceConfig>, List<View>> lookup;
     private final Observation seen;
+    private final EditState editState;
     private final ReloadState state;
     private final SlotHistory history;
 
@@ -85,15 +87,17 @@ final class Planner {
      * @param state the state of the reload after the previous pass
      */
     Planner(
-            Renderers.Choice configs,
+            Renderers configs,
             Function<List<ServiceConfig>, List<View>> lookup,
             Observation seen,
+            EditState editState,
             ReloadState state,
             SlotHistory history) {
         this.history = history;
         this.configs = configs;
         this.lookup = lookup;
         this.seen = seen;
+        this.editState = editState;
         this.state = state;
         this.loaded = state.structureOf(seen.lastKnown());
     }
@@ -109,15 +113,12 @@ final class Planner {
         }
 
         Structure accepted = configs.accepted() == null ? null : structure(configs.accepted());
-        Candidate candidate = configs.candidate();
-        Candidate.Obstacle obstacle = candidate == null
+        ConfigRenderer file = editState.isRefused() ? null : configs.edit();
+        Edit edit = file == null
                 ? null
-                : candidate.obstacle(views(candidate.renderer().config().services()), seen, state);
-        Structure edit = candidate == null || obstacle != null ? null : structure(candidate.renderer());
-        Structure edited = edit == null ? null : withoutReload(accepted, edit);
-        ReloadState reload = edited == null
-                ? state.next(accepted, edit, seen, now)
-                : state.adopting(edited).next(edit, null, seen, now);
+                : new Edit(structure(file), views(file.config().services()), configs.isListed());
+        EditState.Step step = editState.next(accepted, edit, seen, state, now);
+        ReloadState reload = step.reload();
 
         List<View> services = views(current.config().services()).stream()
                 .map(view -> followed.getOrDefault(view.service().key(), view))
@@ -130,10 +131,10 @@ final class Planner {
                 reservePlans,
                 layout(reload.onDisk()),
                 target == null ? structure(current) : target,
+                step.edit(),
                 reload,
                 reloadReason,
-                candidate != null,
-                obstacle == null ? null : obstacle.reason(),
+                configs.edit() != null,
                 problems);
     }
 
@@ -169,14 +170,6 @@ final class Planner {
                             service, instances, backend == null ? 0 : backend.slots(), slots, isFull && slots > 0));
         }
         return renderer.structure(counts).withSource(source);
-    }
-
-    private @Nullable Structure withoutReload(@Nullable Structure accepted, Structure edit) {
-        Structure running = state.running();
-        Worker worker = seen.worker();
-        return running == null || state.isLoading() || (worker != null && worker.version() != running.version())
-                ? null
-                : Candidate.withoutReload(running, accepted, edit, views(edit.services()));
     }
 
     /**

@@ -133,17 +133,14 @@ public final class PublishedServices {
         Set<Match> matches = new LinkedHashSet<>(listed);
         matches.removeIf(match -> !rules.contains(match.rule()));
         matches.addAll(matches(next, services == null ? Map.of() : services));
-        edited.inherit(matches, lastValid, isComplete, isComplete || (isListed && isSufficient));
+        synchronized (edited) {
+            edited.listed.addAll(matches);
+            edited.lastValid = lastValid;
+            edited.serve(edited.validatedConfig());
+        }
+        edited.hasAllMatches = isComplete;
+        edited.isListed |= isComplete || (isListed && isSufficient);
         return edited;
-    }
-
-    private synchronized void inherit(
-            Set<Match> matches, List<ServiceConfig> inUse, boolean isComplete, boolean isSufficient) {
-        listed.addAll(matches);
-        lastValid = inUse;
-        serve(validatedConfig());
-        hasAllMatches = isComplete;
-        isListed |= isSufficient;
     }
 
     /** Records that HAProxy runs this configuration, so that its published services count as known. */

@@ -1,15 +1,17 @@
 package registry.haproxy.reconcile;
 
 import java.io.IOException;
-import java.lang.module.ModuleDescriptor.Version;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -23,7 +25,8 @@ import registry.haproxy.catalog.DesiredState.View;
 import registry.haproxy.catalog.ServerWeights.Health;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
-import registry.haproxy.reconcile.Configurations.Reading;
+import registry.haproxy.config.StoredJson;
+import registry.haproxy.reconcile.Configurations.Renderers;
 import registry.haproxy.reload.ConfigValidator;
 import registry.haproxy.reload.ConfigWriter;
 import registry.haproxy.reload.HaproxyProbe;
@@ -31,7 +34,7 @@ import registry.haproxy.reload.Observation;
 import registry.haproxy.reload.OldWorkers;
 import registry.haproxy.reload.ReloadState;
 import registry.haproxy.render.Structure;
-import registry.haproxy.runtime.HaproxyVersion;
+import registry.haproxy.runtime.Certificates;
 import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi.Session;
 import registry.haproxy.runtime.Slot;
@@ -73,9 +76,15 @@ public final class Reconciler implements AutoCloseable {
 
     private static final Duration ERROR_RELOAD_INTERVAL = Duration.ofMinutes(10);
 
+    private static final Duration CERTIFICATE_CHECK_INTERVAL = Duration.ofMinutes(1);
+
+    /** Longer than the two seconds for which HAProxy tries to bind a port that is in use. */
+    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(4);
+
     private final DesiredState desired;
     private final Consumer<ControllerConfig> watch;
     private final HaproxyProbe haproxy;
+    private final Clock clock;
     private final Runnable onPass;
     private final Consumer<Throwable> onCrash;
     private final Loop loop;
@@ -92,22 +101,21 @@ public final class Reconciler implements AutoCloseable {
     private final Map<String, Long> reloadDueAt = new HashMap<>();
 
     private final Configurations configurations;
-    private final Renderers renderers;
-    private final Version installedVersion;
     private final long startedAt;
+    private final Path triedEditFile;
 
-    private EditProgress edit;
-    private Renderers.Choice configs;
-    private @Nullable String editProblem;
+    private EditState edit;
+    private Renderers configs;
+    private @Nullable String savedTriedEdit;
     private volatile List<ServiceConfig> running = List.of();
     private @Nullable ControllerConfig watched;
     private ReloadState reload;
     private @Nullable Plan lastPlan;
-
-    /** The reading for which {@link #lastPlan} was made. */
-    private @Nullable EditProgress plannedEdit;
-
+    private long certificatesDueAt;
     private long changeCount;
+
+    /** Closed while {@link ReloadState#isUnconfirmed}. */
+    private volatile CountDownLatch confirmation = new CountDownLatch(0);
 
     /**
      * Creates a reconciler. Blocks like {@link Configurations#update}. Call {@link #start} to start it.
@@ -129,27 +137,26 @@ public final class Reconciler implements AutoCloseable {
         this.desired = desired;
         this.watch = watch;
         this.haproxy = haproxy;
+        this.clock = clock;
         this.onPass = onPass;
         this.onCrash = onCrash;
         this.loop = new Loop("reconciler", clock, this::step);
         this.writer = new ConfigWriter(config, clock);
         this.validator = new ConfigValidator(clock, loop::wake);
         this.oldWorkers = new OldWorkers(config.dataDir());
-        this.monitor = new StatusMonitor(
-                haproxy.api(), desired, oldWorkers, status, clock, reason -> loop.execute(() -> forceReload(reason)));
+        this.monitor = new StatusMonitor(haproxy.api(), desired, oldWorkers, status, clock);
         this.reload = writer.restore(clock.nanos());
-        this.installedVersion = HaproxyVersion.ofBinary(
-                        config.haproxy().installation().binary())
-                .orElse(HaproxyVersion.MIN_SUPPORTED);
         this.configurations = new Configurations(config, reload.running(), desired, loop::wake);
-        this.edit = new EditProgress(configurations.reading());
         this.startedAt = clock.nanos();
-        this.renderers = new Renderers(desired);
-        renderers.onReading(startedAt);
-        // The running services get the saved instances, before an edit can look them up.
+        this.certificatesDueAt = startedAt;
+        this.triedEditFile = config.dataDir().resolve("tried-edit.json");
+        this.savedTriedEdit = StoredJson.read(triedEditFile, String.class);
         Structure structure = reload.running();
+        boolean isFirst = structure == null || structure.source() == null;
+        this.edit = EditState.start(configurations.reading(), savedTriedEdit, isFirst, startedAt);
+        // The running services get the saved instances, before an edit can look them up.
         desired.setRunning(structure == null ? List.of() : structure.services());
-        this.configs = choose(startedAt);
+        this.configs = choose();
     }
 
     /** Starts the watches and the passes. */
@@ -188,25 +195,21 @@ public final class Reconciler implements AutoCloseable {
     }
 
     private void configure(long now) {
-        Reading reading = configurations.reading();
+        var reading = configurations.reading();
         if (reading.number() != edit.reading().number()) {
-            if (!reading.file().equals(edit.reading().file())) {
-                reload = reload.withoutRejection();
-                renderers.onReading(now);
+            if (reading.fingerprint() != null) {
+                reload = reload.retrying();
+                certificatesDueAt = now;
             }
-            edit = new EditProgress(reading);
+            edit = edit.read(reading, now);
         }
-        configs = choose(now);
+        configs = choose();
         watchServices();
     }
 
-    private Renderers.Choice choose(long now) {
-        configurations.follow(
-                edit.reading(),
-                reload.running(),
-                lastPlan != null && lastPlan.seen().isTakeover());
-        Version version = haproxy.version().orElse(installedVersion);
-        return renderers.choose(edit.reading(), configurations.accepted(), reload.running(), version, now);
+    private Renderers choose() {
+        boolean isTakeover = lastPlan != null && lastPlan.seen().isTakeover();
+        return configurations.follow(edit.reading(), reload.running(), isTakeover, haproxy.version());
     }
 
     private void watchServices() {
@@ -219,12 +222,9 @@ public final class Reconciler implements AutoCloseable {
         running = current;
         ControllerConfig file = edit.reading().file().config();
         List<ServiceConfig> all = new ArrayList<>(current);
-        Stream.of(
-                        Stream.ofNullable(reload.onDisk()).map(Structure::services),
-                        Stream.ofNullable(configurations.accepted())
-                                .map(each -> each.config().services()),
-                        Stream.of(file.services()))
-                .flatMap(lists -> lists)
+        List<ServiceConfig> onDisk =
+                reload.onDisk() == null ? current : reload.onDisk().services();
+        Stream.of(onDisk, configurations.services(), edit.isRefused() ? current : file.services())
                 .filter(services -> !services.equals(current))
                 .forEach(all::addAll);
         ControllerConfig next = file.with(all, List.of());
@@ -238,7 +238,7 @@ public final class Reconciler implements AutoCloseable {
     private boolean mayStart(long now) {
         List<View> views = running.stream().map(desired::view).toList();
         Duration timeout =
-                views.stream().allMatch(View::isKnown) ? CACHE_REFRESH_TIMEOUT : Renderers.FIRST_RESPONSE_TIMEOUT;
+                views.stream().allMatch(View::isKnown) ? CACHE_REFRESH_TIMEOUT : EditState.FIRST_RESPONSE_TIMEOUT;
         return views.stream().allMatch(view -> view.lastResponseAt() != null) || now - startedAt >= timeout.toNanos();
     }
 
@@ -246,35 +246,37 @@ public final class Reconciler implements AutoCloseable {
     private Duration pass(long now) {
         List<String> problems = new ArrayList<>();
         boolean isBusy = true;
-        try (HaproxyProbe.Connection connection = haproxy.connect()) {
+        boolean isServed = false;
+        String hang = null;
+        try (Session session = haproxy.connect()) {
             Observation seen = haproxy.observe(
-                    connection,
+                    session,
                     configs.current().config(),
                     worker -> history.observe(worker, configs.current()::checkInterval, now),
                     writer.written(),
                     validator.result(),
+                    reload,
                     now);
-            if (!haproxy.version()
-                    .orElse(installedVersion)
-                    .equals(configs.current().haproxyVersion())) {
-                configs = choose(now);
+            if (!haproxy.version().equals(configs.current().haproxyVersion())) {
+                configs = choose();
             }
             Worker worker = seen.worker();
-            if (worker != null) {
+            if (session != null && worker != null) {
                 forgetDeadInstances(worker);
+                reloadIfFilesChanged(session, worker, now);
             }
             var usable = Plan.usable(seen.lastKnown());
-            Plan plan =
-                    new Planner(configs, services -> desired.views(services, usable), seen, reload, history).plan(now);
+            Plan plan = new Planner(configs, services -> desired.views(services, usable), seen, edit, reload, history)
+                    .plan(now);
             lastPlan = plan;
-            plannedEdit = edit;
-            isBusy = apply(plan, seen, connection.session(), problems, now);
-            edit.record(plan);
+            isBusy = apply(plan, seen, session, problems, now);
+            isServed = certificatesDueAt - now > 0 && plan.isServed();
         } catch (IOException e) {
             if (Thread.currentThread().isInterrupted()) {
                 return Loop.UNTIL_WOKEN;
             }
             problems.add(DurableFiles.explain(e));
+            hang = haproxy.outage(now);
         } catch (RuntimeException e) {
             if (changeLog.tryAcquire(e.toString())) {
                 log.error("reconciliation failed unexpectedly", e);
@@ -282,7 +284,7 @@ public final class Reconciler implements AutoCloseable {
             problems.add(e.toString());
             isBusy = false;
         }
-        report(problems, now);
+        report(problems, isServed, hang, now);
         return isBusy ? BUSY_INTERVAL : PASS_INTERVAL;
     }
 
@@ -311,15 +313,38 @@ public final class Reconciler implements AutoCloseable {
         }
     }
 
+    /** Forces a reload if the worker may have loaded other certificates or another file than those on disk. */
+    private void reloadIfFilesChanged(Session session, Worker worker, long now) throws IOException {
+        Structure loaded = reload.running();
+        if (loaded == null || loaded.version() != worker.version() || reload.isLoading()) {
+            return;
+        }
+        if (writer.takeRevertedChange()) {
+            forceReload("haproxy.cfg was changed manually");
+        }
+        if (now - certificatesDueAt >= 0) {
+            var text = new StringBuilder(configs.current().otherFiles()).append(loaded.text());
+            loaded.backends().values().forEach(backend -> text.append(backend.options()));
+            if (Certificates.haveChanged(text.toString(), session, clock.now())) {
+                forceReload("certificate file changed");
+            }
+            certificatesDueAt = now + CERTIFICATE_CHECK_INTERVAL.toNanos();
+        }
+    }
+
     /** Applies a plan, and returns whether the next pass should follow soon. */
     private boolean apply(Plan plan, Observation seen, @Nullable Session session, List<String> problems, long now)
             throws IOException {
         problems.addAll(plan.problems());
         ReloadState before = reload;
         reload = plan.reload();
+        edit = plan.edit();
+        saveTriedEdit(problems);
         ConfigWriter.Contents files = plan.files();
         if (files != null) {
             writer.write(files);
+        } else if (before.onDisk() != null && reload.onDisk() == null) {
+            writer.restoreBackup();
         }
         advanceReload(plan, before);
         Structure loaded = reload.running();
@@ -343,9 +368,9 @@ public final class Reconciler implements AutoCloseable {
         if (changes.isEmpty()) {
             reloadDueAt.clear();
         }
-        boolean hasChanged = send(session, changes, problems, now);
+        boolean hasChanged = send(plan, session, changes, problems, now);
         MasterCli master = haproxy.master();
-        if (send(session, WriterHandover.advance(plan.safeHandovers(), session, master), problems, now)) {
+        if (send(plan, session, WriterHandover.advance(plan.safeHandovers(), session, master), problems, now)) {
             // Until the next pass lists the new writer in the file, a reload would lose it.
             loop.wake();
         }
@@ -365,41 +390,48 @@ public final class Reconciler implements AutoCloseable {
                 || !plan.handovers().isEmpty();
     }
 
+    private void saveTriedEdit(List<String> problems) {
+        String tried = edit.triedEdit();
+        try {
+            if (tried == null && savedTriedEdit != null) {
+                Files.deleteIfExists(triedEditFile);
+            } else if (tried != null && !tried.equals(savedTriedEdit)) {
+                StoredJson.write(triedEditFile, tried);
+            }
+            savedTriedEdit = tried;
+        } catch (IOException e) {
+            problems.add(DurableFiles.explain(e));
+        }
+    }
+
     private void advanceReload(Plan plan, ReloadState before) {
-        switch (reload.action()) {
-            case NONE -> {}
-            case VALIDATE -> validator.validate(configs.current().config(), plan.target());
-            case RELOAD -> {
-                log.info(
-                        before.isLoading()
-                                ? "HAProxy reload did not take effect, retrying: config_version={}"
-                                : "reloading HAProxy: config_version={}",
-                        Objects.requireNonNull(reload.onDisk()).version());
-                // The new worker would undo any server change that is not in the file yet.
-                writer.flush();
-                monitor.expectReload();
-                haproxy.reload();
-            }
-            case EXPLAIN_FAILURE -> {
-                if (reload.onDisk() == null) {
-                    writer.restoreBackup();
-                }
-                reload = reload.explained(haproxy.loadError());
-            }
+        long version = reload.onDisk() == null ? 0 : reload.onDisk().version();
+        if (reload.action() == ReloadState.Action.VALIDATE) {
+            validator.validate(configs.current().config(), plan.target());
+        } else if (reload.reloads() != before.reloads()) {
+            log.info("reloaded HAProxy: config_version={}", version);
         }
-        if (reload.reloads() != before.reloads()) {
-            log.info(
-                    "reloaded HAProxy: config_version={}",
-                    Objects.requireNonNull(reload.onDisk()).version());
+        if (before.isLoading() && edit.isRefused()) {
+            // The operator may restart HAProxy as soon as the verdict is out.
+            writer.flush();
         }
-        ReloadState.Rejection rejection = reload.rejection();
-        if (rejection != null && !rejection.equals(before.rejection())) {
-            log.error("failed to apply HAProxy configuration: error=\"{}\"", rejection.reason());
+        if (!reload.isUnconfirmed()) {
+            confirmation.countDown();
+        } else if (confirmation.getCount() == 0) {
+            confirmation = new CountDownLatch(1);
+        }
+        if (reload.action() == ReloadState.Action.RELOAD) {
+            String event = before.isLoading() ? "HAProxy reload did not take effect, retrying" : "reloading HAProxy";
+            log.info("{}: config_version={}", event, version);
+            // The new worker would undo any server change that is not in the file yet.
+            writer.flush();
+            monitor.expectReload();
+            haproxy.reload();
         }
     }
 
     /** Sends changes to HAProxy, and returns whether any succeeded. */
-    private boolean send(Session session, List<SlotChange> changes, List<String> problems, long now)
+    private boolean send(Plan plan, Session session, List<SlotChange> changes, List<String> problems, long now)
             throws IOException {
         long countBefore = changeCount;
         for (SlotChange change : changes) {
@@ -412,18 +444,14 @@ public final class Reconciler implements AutoCloseable {
                 continue;
             }
             problems.add(error);
-            long dueAt =
-                    reloadDueAt.computeIfAbsent(error, _ -> now + reloadDelay().toNanos());
+            long delay = ERROR_RELOAD_DELAY.toNanos();
+            long dueAt = reloadDueAt.computeIfAbsent(error, _ -> plan.hasStarvedServer() ? now : now + delay);
             if (now - dueAt >= 0 && reload.isIdle() && reload.rejection() == null) {
                 reloadDueAt.put(error, now + ERROR_RELOAD_INTERVAL.toNanos());
                 forceReload(error);
             }
         }
         return changeCount != countBefore;
-    }
-
-    private Duration reloadDelay() {
-        return lastPlan != null && lastPlan.hasStarvedServer() ? Duration.ZERO : ERROR_RELOAD_DELAY;
     }
 
     private void forceReload(String reason) {
@@ -433,54 +461,42 @@ public final class Reconciler implements AutoCloseable {
         }
     }
 
-    private void report(List<String> problems, long now) {
-        List<String> obstacles = Stream.of(writer.written().failure(), haproxy.masterProblem(reload.isLoading(), now))
-                .filter(Objects::nonNull)
-                .collect(Collectors.toCollection(ArrayList::new));
-        problems.addAll(obstacles);
-        Plan plan = lastPlan;
-        boolean hasAccepted = configs.accepted() != null;
+    /** Ends a pass. {@code hang} is why a running HAProxy could not be queried, or null. */
+    private void report(List<String> problems, boolean isServed, @Nullable String hang, long now) {
+        String diskProblem = writer.written().failure();
+        String masterProblem = haproxy.masterProblem(reload.isLoading(), now);
+        Stream.of(diskProblem, masterProblem).filter(Objects::nonNull).forEach(problems::add);
+        String unresponsive = hang != null || reload.isIdle() ? hang : masterProblem;
+        String obstacle = diskProblem != null ? diskProblem : unresponsive;
+        edit = edit.settle(isServed, obstacle);
         // The status shows only the first problem, and a failed reload can be the cause of the others.
-        String problem = plan == null || !edit.equals(plannedEdit) ? null : edit.problem(plan, reload, hasAccepted);
-        if (problem != null) {
-            problems.addFirst(problem);
-            if (!problem.equals(editProblem)) {
-                log.error("failed to apply configuration file: error=\"{}\"", problem);
-            }
-        }
-        editProblem = problem;
-        ReloadState.Rejection rejection = reload.rejection();
-        if (rejection != null) {
-            boolean isManual = haproxy.master() == null;
-            problems.addFirst(
-                    (isManual ? "" : "a reload of the running configuration is blocked: ") + rejection.reason());
-            if (isManual || configs.candidate() == null) {
-                obstacles.addFirst(problems.getFirst());
-            }
-        }
+        problems.addAll(0, edit.problems(reload));
         String outage = haproxy.outage(now);
-        Stream.ofNullable(outage).forEach(obstacles::add);
-        Structure target = plan == null ? null : plan.target();
+        Structure loaded = reload.running();
+        Structure target = lastPlan == null ? null : lastPlan.target();
+        boolean needsOperator = obstacle == null && reload.isIdle() && !haproxy.isStarting();
         monitor.update(new PassResult(
                 configs.current(),
-                reload.isTargetEdit() && hasAccepted && reload.running() != null ? reload.running() : target,
-                plan == null ? List.of() : plan.services(),
-                haproxy.worker(),
-                plan != null
-                        && plan.isConverged()
-                        && configs.candidate() == null
-                        && !reload.isLoading()
-                        && problems.isEmpty(),
-                new PassResult.Reloads(reload.reloads(), reload.isLoading()),
+                target != null && loaded != null && !loaded.hasSameSource(target) ? loaded : target,
+                lastPlan == null ? List.of() : lastPlan.services(),
+                lastPlan == null ? null : lastPlan.seen().worker(),
+                lastPlan != null && lastPlan.isConverged() && !reload.isLoading() && problems.isEmpty(),
+                reload.reloads(),
+                reload.isLoading(),
                 changeCount,
                 outage,
-                problems));
-        monitor.setVerdict(edit.verdict(problem, reload, obstacles));
+                problems,
+                edit.verdict(ProcessHandle.current().pid(), reload, needsOperator ? outage : obstacle)));
     }
 
-    /** Stops the passes, and writes all files once more. */
+    /** Waits for a reload in progress, whose file HAProxy may be unable to start with. Then stops the passes. */
     @Override
     public void close() {
+        try {
+            var _ = confirmation.await(STOP_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
         loop.close();
         validator.close();
         writer.close();

@@ -66,8 +66,10 @@ public final class ServiceListWatch implements Runnable {
     public void run() {
         try {
             while (true) {
-                configurations.awaitPublishRules();
-                poll();
+                if (configurations.all().stream()
+                        .anyMatch(each -> !each.source().publish().isEmpty())) {
+                    poll();
+                }
                 Duration delay = limiter.delay();
                 if (delay.compareTo(MIN_POLL_INTERVAL) > 0) {
                     log.warn(
@@ -98,10 +100,7 @@ public final class ServiceListWatch implements Runnable {
             cursor.onResponse(response.index().orElse(0));
         } catch (IOException | UncheckedIOException | ApiException e) {
             if (cursor.failures() == 0) {
-                log.warn(
-                        "failed to list services for the publish rules: agent={} error=\"{}\"",
-                        agent.agent(),
-                        LogSanitizer.of(String.valueOf(e.getMessage())));
+                logFailure(agent, e);
             }
             cursor.onFailure();
             agentIndex++;
@@ -120,13 +119,15 @@ public final class ServiceListWatch implements Runnable {
             try (client) {
                 return oldestFirst(List.of(published), client, decode(client.get("/v1/catalog/services", timeout)));
             } catch (IOException | UncheckedIOException | ApiException e) {
-                log.warn(
-                        "failed to list services for the publish rules: agent={} error=\"{}\"",
-                        client.agent(),
-                        LogSanitizer.of(String.valueOf(e.getMessage())));
+                logFailure(client, e);
             }
         }
         throw new IOException("failed to list services: the request failed on every configured agent");
+    }
+
+    private static void logFailure(RegistryClient agent, Exception e) {
+        String error = LogSanitizer.of(String.valueOf(e.getMessage()));
+        log.warn("failed to list services for the publish rules: agent={} error=\"{}\"", agent.agent(), error);
     }
 
     private static Map<String, List<String>> decode(RegistryClient.Response response) throws IOException {

@@ -3,7 +3,6 @@ package registry.haproxy.reload;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -17,37 +16,31 @@ import registry.haproxy.render.Structure;
 
 /** Runs {@code haproxy -c} in the background, where it can take seconds. Thread-safe. */
 public final class ConfigValidator implements AutoCloseable {
-    private record Request(ControllerConfig config, Structure structure, CompletableFuture<Validation> result) {}
-
     private final Loop loop;
     private final Runnable onResult;
-    private volatile @Nullable Request request;
+    private volatile CompletableFuture<Validation> result = new CompletableFuture<>();
 
     public ConfigValidator(Clock clock, Runnable onResult) {
         this.onResult = onResult;
-        this.loop = new Loop("config-validator", clock, _ -> step());
+        this.loop = new Loop("config-validator", clock, _ -> Loop.UNTIL_WOKEN);
         loop.start();
     }
 
     /** Starts a validation, and discards the result of any earlier one. */
     public void validate(ControllerConfig config, Structure structure) {
-        request = new Request(config, structure, new CompletableFuture<>());
-        loop.wake();
+        var next = new CompletableFuture<Validation>();
+        result = next;
+        loop.execute(() -> {
+            if (next.equals(result)) {
+                next.complete(new Validation(error(config, structure)));
+                onResult.run();
+            }
+        });
     }
 
     /** Returns the result of the last validation, or null if it has not finished. */
     public @Nullable Validation result() {
-        Request last = request;
-        return last == null ? null : last.result().getNow(null);
-    }
-
-    private Duration step() {
-        Request last = request;
-        if (last != null && !last.result().isDone()) {
-            last.result().complete(new Validation(error(last.config(), last.structure())));
-            onResult.run();
-        }
-        return Loop.UNTIL_WOKEN;
+        return result.getNow(null);
     }
 
     private static @Nullable String error(ControllerConfig config, Structure structure) {

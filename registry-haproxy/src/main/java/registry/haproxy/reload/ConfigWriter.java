@@ -1,13 +1,16 @@
 package registry.haproxy.reload;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -37,6 +40,9 @@ public final class ConfigWriter implements AutoCloseable {
 
     private static final String STRUCTURE_FILE = "structure.json";
 
+    /** The parts of a slot's line that the controller corrects at run time. */
+    private static final String SLOT = "server srv\\d+ \\S+ id \\d+ weight \\d+( disabled)?";
+
     // The interval between writes grows with their cost, so that large files do not occupy a core.
     private static final long MIN_INTERVAL_NANOS = Duration.ofMillis(100).toNanos();
     private static final long MAX_INTERVAL_NANOS = Duration.ofMillis(500).toNanos();
@@ -54,15 +60,13 @@ public final class ConfigWriter implements AutoCloseable {
      * @param checkStates the last known servers, by backend
      * @param loadedVersion the version that HAProxy is running or last had on disk. Only a file with this version is
      *     worth a backup.
-     * @param triedEdit see {@link ReloadState#triedEdit}
      */
     public record Contents(
             Structure structure,
             @Nullable Structure running,
             SlotLayout layout,
             Map<String, List<Slot>> checkStates,
-            long loadedVersion,
-            @Nullable String triedEdit) {}
+            long loadedVersion) {}
 
     /**
      * The state of the files on disk.
@@ -91,23 +95,22 @@ public final class ConfigWriter implements AutoCloseable {
     private final ConfigFile file;
     private final Path structureFile;
     private final Path runningFile;
-    private final Path triedFile;
     private final Clock clock;
     private final Loop loop;
+    private final AtomicBoolean hasRevertedChange = new AtomicBoolean();
 
     private volatile @Nullable Contents wanted;
-    private volatile boolean restoresBackup;
     private volatile Written written;
 
     private @Nullable Structure stored;
     private @Nullable Structure storedRunning;
     private long nextWriteAt;
+    private long fileModifiedAt;
 
     public ConfigWriter(ControllerConfig config, Clock clock) throws IOException {
         this.file = new ConfigFile(config.haproxy());
         this.structureFile = config.dataDir().resolve(STRUCTURE_FILE);
         this.runningFile = config.dataDir().resolve("running-structure.json");
-        this.triedFile = config.dataDir().resolve("tried-edit.json");
         this.written = new Written(file.version(), null, null);
         this.clock = clock;
         this.nextWriteAt = clock.nanos();
@@ -116,13 +119,12 @@ public final class ConfigWriter implements AutoCloseable {
     }
 
     /** Returns the state that an earlier process has left. */
-    public ReloadState restore(long now) {
-        Structure last = StoredJson.read(structureFile, Structure.class);
-        Structure onDisk = last != null && last.version() == written.version() ? last : null;
+    public synchronized ReloadState restore(long now) {
+        stored = StoredJson.read(structureFile, Structure.class);
+        Structure onDisk = stored != null && stored.version() == written.version() ? stored : null;
         // This file exists if the process ended while a reload was pending.
         Structure running = StoredJson.read(runningFile, Structure.class);
-        return new ReloadState(file.path(), onDisk, now)
-                .resuming(running == null ? last : running, StoredJson.read(triedFile, String.class));
+        return new ReloadState(file.path(), onDisk, running == null ? stored : running, now);
     }
 
     /** Returns the services that were last written to {@code haproxy.cfg}, if they are known. */
@@ -133,20 +135,24 @@ public final class ConfigWriter implements AutoCloseable {
 
     /** Schedules a write, which replaces any that has not started. */
     public void write(Contents contents) {
-        restoresBackup = false;
         wanted = contents;
         loop.wake();
     }
 
-    /** Schedules a return to the previous file, for when its structure is not known. */
-    public void restoreBackup() {
+    /** Returns to the previous file, for when its structure is not known. */
+    public synchronized void restoreBackup() throws IOException {
         wanted = null;
-        restoresBackup = true;
-        loop.wake();
+        file.restoreBackup();
+        written = new Written(file.version(), null, null);
     }
 
     public Written written() {
         return written;
+    }
+
+    /** Returns whether a manual change, which HAProxy may have loaded, was reverted since the last call. */
+    public boolean takeRevertedChange() {
+        return hasRevertedChange.getAndSet(false);
     }
 
     private Duration step(long now) {
@@ -174,10 +180,6 @@ public final class ConfigWriter implements AutoCloseable {
             }
             writeFiles(contents);
             written = new Written(contents.structure().version(), contents.layout(), null);
-        } else if (restoresBackup) {
-            file.restoreBackup();
-            restoresBackup = false;
-            written = new Written(file.version(), null, null);
         }
         return !written.equals(before);
     }
@@ -196,18 +198,16 @@ public final class ConfigWriter implements AutoCloseable {
             StoredJson.writePrivate(runningFile, running);
             storedRunning = running;
         }
-        String triedEdit = contents.triedEdit();
-        if (triedEdit == null) {
-            Files.deleteIfExists(triedFile);
-        } else {
-            StoredJson.write(triedFile, triedEdit);
-        }
         structure.routes().save(file.path());
         long previous = written.version();
         if (previous != structure.version() && (previous == 0 || previous == contents.loadedVersion())) {
             file.backUp();
         }
+        if (stored != null && stored.version() == previous && hasManualChange(stored)) {
+            hasRevertedChange.set(true);
+        }
         file.write(rendered.config());
+        fileModifiedAt = file.path().toFile().lastModified();
         if (!structure.equals(stored)) {
             StoredJson.writePrivate(structureFile, structure);
             stored = structure;
@@ -219,6 +219,18 @@ public final class ConfigWriter implements AutoCloseable {
         if (isNew) {
             deleteOldStateFiles(structure, state);
         }
+    }
+
+    /** Returns whether the file differs from its structure in more than its instances. */
+    private boolean hasManualChange(Structure structure) throws IOException {
+        long modifiedAt = file.path().toFile().lastModified();
+        if (modifiedAt == 0 || modifiedAt == fileModifiedAt) {
+            return false;
+        }
+        var instances = Pattern.compile(SLOT + "|" + structure.stateFilePattern());
+        String found = new String(Files.readAllBytes(file.path()), StandardCharsets.UTF_8);
+        String expected = structure.render(new SlotLayout(Map.of()));
+        return !Arrays.equals(instances.split(found), instances.split(expected));
     }
 
     private static void deleteOldStateFiles(Structure structure, Path newest) throws IOException {

@@ -2,18 +2,22 @@ package registry.haproxy.reload;
 
 import java.io.IOException;
 import java.lang.module.ModuleDescriptor.Version;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.common.os.SystemError;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
+import registry.haproxy.render.Structure;
 import registry.haproxy.runtime.HaproxyProcess;
 import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.MasterCli;
@@ -37,6 +41,9 @@ public final class HaproxyProbe {
     private static final Duration WORKER_DOWN_TIMEOUT = Duration.ofSeconds(2);
     private static final Duration MASTER_DOWN_TIMEOUT = Duration.ofSeconds(10);
 
+    private static final Pattern BIND =
+            Pattern.compile("(?m)^\\h*bind\\h+\\*?([\\d.]*|\\[[\\p{XDigit}:.]+]):(\\d{1,5})\\b");
+
     private final HaproxyConfig config;
     private final RuntimeApi api;
     private final AtomicLong reloadRequests = new AtomicLong();
@@ -50,19 +57,13 @@ public final class HaproxyProbe {
 
     private @Nullable Worker worker;
     private @Nullable Worker lastSeen;
-    private Optional<Version> version = Optional.empty();
+    private Version version;
     private @Nullable Long workerSilentSince;
     private @Nullable Long masterSilentSince;
+    private long fileVersion;
 
-    /** A session with the current worker. The session is null if no worker responds. */
-    public record Connection(@Nullable Session session) implements AutoCloseable {
-        @Override
-        public void close() {
-            if (session != null) {
-                session.close();
-            }
-        }
-    }
+    /** The number of supervised starts when a worker last responded, or the file last got another version. */
+    private long earlierStarts;
 
     /**
      * Creates a probe.
@@ -78,6 +79,7 @@ public final class HaproxyProbe {
         this.master = MasterCli.of(masterSocket, COMMAND_TIMEOUT);
         this.masterProbe = MasterCli.of(masterSocket, PROBE_TIMEOUT);
         this.process = process;
+        this.version = HaproxyVersion.ofBinary(config.installation().binary()).orElse(HaproxyVersion.MIN_SUPPORTED);
         this.hasMaster = masterSocket != null
                 && (process != null || config.installation().masterSocket() != null);
     }
@@ -91,56 +93,51 @@ public final class HaproxyProbe {
         return hasMaster ? master : null;
     }
 
-    /** Returns the worker of the last observation, or null if none responded. */
-    public @Nullable Worker worker() {
-        return worker;
-    }
-
-    /** Returns the version of HAProxy, if an observation has revealed it. */
-    public Optional<Version> version() {
+    /** Returns the version of the running HAProxy, or else of the installed one. */
+    public Version version() {
         return version;
     }
 
-    public Connection connect() throws IOException {
+    /** Returns a session with the current worker, or null if none responds. */
+    public @Nullable Session connect() throws IOException {
         try {
-            return new Connection(api.connect());
+            return api.connect();
         } catch (IOException e) {
             if (Thread.currentThread().isInterrupted()) {
                 throw e;
             }
-            return new Connection(null);
+            return null;
         }
     }
 
     /**
-     * Queries the worker and the master, and updates what {@link #worker}, {@link #version}, {@link #outage} and
-     * {@link #masterProblem} return.
+     * Queries the worker and the master, and updates what {@link #version}, {@link #outage} and {@link #masterProblem}
+     * return.
      *
      * @param correction applied to the worker's snapshot before it is stored or returned
      */
     public Observation observe(
-            Connection connection,
+            @Nullable Session session,
             ControllerConfig controllerConfig,
             UnaryOperator<Worker> correction,
             ConfigWriter.Written written,
             Observation.@Nullable Validation validation,
+            ReloadState reload,
             long now)
             throws IOException {
         Worker previous = lastSeen;
         boolean wasUp = worker != null;
-        if (workerSilentSince == null || (process != null && !process.hasRun())) {
+        if (workerSilentSince == null || (process != null && process.starts() == 0)) {
             workerSilentSince = now;
         }
-        worker = connection.session() == null
-                ? null
-                : correction.apply(Worker.read(connection.session(), controllerConfig));
+        worker = session == null ? null : correction.apply(Worker.read(session, controllerConfig));
         if (worker != null) {
             lastSeen = worker;
-            version = worker.haproxyVersion();
+            version = worker.haproxyVersion().orElse(version);
             workerSilentSince = null;
         } else if (wasUp) {
             // HAProxy may have been stopped for an upgrade.
-            version = HaproxyVersion.ofBinary(config.installation().binary());
+            version = HaproxyVersion.ofBinary(config.installation().binary()).orElse(version);
         }
         Processes processes = null;
         try {
@@ -161,7 +158,42 @@ public final class HaproxyProbe {
                 : process == null
                         && written.version() == 0
                         && Files.exists(config.installation().config());
-        return new Observation(worker, previous, isTakeover, hasMaster, processes, written, validation);
+        Structure onDisk = reload.onDisk();
+        boolean isSameFile = onDisk != null && onDisk.version() == fileVersion;
+        fileVersion = written.version();
+        if (process != null && (worker != null || !isSameFile)) {
+            earlierStarts = process.starts();
+        }
+        String loadError = master != null && reload.isLoading() && processes != null && processes.failed() > 0
+                ? master.loadError()
+                : null;
+        boolean cannotStart = onDisk != null
+                && isSameFile
+                && processes == null
+                && outage(now) != null
+                && !isStarting()
+                && (process != null || hasPortInUse(onDisk));
+        return new Observation(
+                worker, previous, isTakeover, hasMaster, processes, written, validation, loadError, cannotStart);
+    }
+
+    /** Returns whether HAProxy is supervised, and has not yet failed to start with its file. */
+    public boolean isStarting() {
+        return process != null && process.starts() - earlierStarts < 2;
+    }
+
+    /** Finds the usual cause of a failed start. A socket that does not listen cannot disturb a starting HAProxy. */
+    private static boolean hasPortInUse(Structure structure) {
+        return BIND.matcher(structure.text()).results().anyMatch(bind -> {
+            try (var socket = new Socket()) {
+                socket.setReuseAddress(true);
+                String host = bind.group(1).isEmpty() ? "0.0.0.0" : bind.group(1);
+                socket.bind(new InetSocketAddress(host, Integer.parseInt(bind.group(2))));
+                return false;
+            } catch (IOException e) {
+                return SystemError.ADDRESS_IN_USE.matches(e);
+            }
+        });
     }
 
     /** Returns why HAProxy counts as down, or null if it does not. */
@@ -197,11 +229,6 @@ public final class HaproxyProbe {
     /** Returns the number of calls to {@link #reload}. Any thread may call this method. */
     public long reloadRequests() {
         return reloadRequests.get();
-    }
-
-    /** Returns why HAProxy failed to load its configuration. */
-    public String loadError() {
-        return Objects.requireNonNull(master).loadError();
     }
 
     public void startIfSupervised() throws IOException {

@@ -13,6 +13,8 @@ import registry.haproxy.runtime.Worker;
  * @param hasMaster whether a master socket is configured
  * @param processes the master's process list, or null if no master responds
  * @param validation the result of the validation that was last requested, or null if it is pending
+ * @param loadError the master's explanation of its last failed load, or null if no reload is in progress or has failed
+ * @param cannotStart whether HAProxy is down and cannot start with the structure on disk
  */
 public record Observation(
         @Nullable Worker worker,
@@ -21,7 +23,9 @@ public record Observation(
         boolean hasMaster,
         @Nullable Processes processes,
         ConfigWriter.Written written,
-        @Nullable Validation validation) {
+        @Nullable Validation validation,
+        @Nullable String loadError,
+        boolean cannotStart) {
     /** The result of {@code haproxy -c}. The error is null if the configuration is valid. */
     public record Validation(@Nullable String error) {}
 

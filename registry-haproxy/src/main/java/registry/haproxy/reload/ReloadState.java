@@ -4,12 +4,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.common.task.ExponentialBackoff;
-import registry.haproxy.config.ConfigSource;
 import registry.haproxy.render.Structure;
 import registry.haproxy.runtime.MasterCli.Processes;
 import registry.haproxy.runtime.Worker;
@@ -26,10 +24,9 @@ import registry.haproxy.runtime.Worker;
  *       be lost, send it again, up to three attempts in total.
  * </ol>
  *
- * <p>The structure comes from an edit if there is one to try, and otherwise from the accepted configuration. One that
- * is invalid or never takes effect is retried after 30 seconds. If HAProxy fails to load a valid one, the running
- * structure returns to disk. The accepted configuration is then retried with exponential backoff, and an edit is not
- * retried. The failure of an edit never holds back the accepted configuration.
+ * <p>A structure that is invalid or never takes effect is retried after 30 seconds. If HAProxy fails to load a valid
+ * one, the running structure returns to disk, and the retries back off. A failure is forgotten as soon as the caller
+ * wants a structure with another source.
  *
  * <p>This class only chooses the structure of {@code haproxy.cfg}. {@code Planner} fills it with the current servers in
  * every state.
@@ -50,9 +47,7 @@ public final class ReloadState {
     public enum Action {
         NONE,
         VALIDATE,
-        RELOAD,
-        /** HAProxy failed to load the file. The caller should fetch the reason from the master. */
-        EXPLAIN_FAILURE
+        RELOAD
     }
 
     private sealed interface Phase {}
@@ -64,43 +59,26 @@ public final class ReloadState {
     private record Validated(long version) implements Phase {}
 
     /** A reload that was requested but is not yet confirmed. */
-    private record Loading(Structure structure, boolean isEdit, int failedBefore, long sentAt, int attempts)
-            implements Phase {}
+    private record Loading(Structure structure, int failedBefore, long sentAt, int attempts) implements Phase {}
 
-    /**
-     * The failure of an edit.
-     *
-     * @param retryAt when the edit is tried again, or null if only the operator can ask for that
-     */
-    public record Refusal(
-            @Nullable ConfigSource source,
-            String reason,
-            @Nullable Long retryAt) {}
-
-    /** A failure after which a structure is not tried again before {@code retryAt}. */
-    public sealed interface Rejection {
-        String reason();
-
-        long retryAt();
+    /** The kind of a {@link Rejection}. */
+    public enum Cause {
+        /** The structure is invalid, or HAProxy ignores the reload requests. */
+        NOT_LOADED,
+        /** This rejects all versions, because its cause, such as a port in use, would affect them too. */
+        LOAD_FAILED,
+        /** The structure is on disk, and an operator must reload HAProxy. */
+        NO_MASTER
     }
 
-    private record RejectedVersion(long version, String reason, long retryAt) implements Rejection {}
-
-    /** A failed load. It rejects all versions, because its cause, such as a port in use, would affect them too. */
-    private record FailedLoad(String reason, Duration retryDelay, long retryAt) implements Rejection {}
+    /** The reason why a structure is not tried again until a delay after {@code at}. */
+    public record Rejection(Structure structure, Cause cause, String reason, long at, Duration delay) {}
 
     private final Path file;
     private Phase phase = new Idle();
     private Action action = Action.NONE;
-
-    /** Whether {@link Action#EXPLAIN_FAILURE} concerns an edit. */
-    private boolean hasEditFailed;
-
     private @Nullable Rejection rejection;
-    private @Nullable Refusal refusal;
-    private @Nullable String triedEdit;
     private @Nullable Structure target;
-    private boolean isTargetEdit;
     private @Nullable Structure onDisk;
 
     /** The structure that {@link #onDisk} has replaced, which HAProxy may have read just before. */
@@ -116,23 +94,21 @@ public final class ReloadState {
      *
      * @param file the path of {@code haproxy.cfg}, for error messages
      * @param onDisk the structure of that file, or null if it is not known
+     * @param running the structure to assume until a worker shows otherwise, or null
      */
-    public ReloadState(Path file, @Nullable Structure onDisk, long now) {
+    public ReloadState(Path file, @Nullable Structure onDisk, @Nullable Structure running, long now) {
         this.file = file;
         this.onDisk = onDisk;
+        this.running = running;
         this.lastReloadAt = now - MIN_RELOAD_INTERVAL.toNanos();
     }
 
     private ReloadState copy() {
-        var copy = new ReloadState(file, onDisk, 0);
+        var copy = new ReloadState(file, onDisk, running, 0);
         copy.phase = phase;
         copy.rejection = rejection;
-        copy.refusal = refusal;
-        copy.triedEdit = triedEdit;
         copy.target = target;
-        copy.isTargetEdit = isTargetEdit;
         copy.formerlyOnDisk = formerlyOnDisk;
-        copy.running = running;
         copy.obsoleteVersion = obsoleteVersion;
         copy.lastReloadAt = lastReloadAt;
         copy.reloads = reloads;
@@ -148,11 +124,6 @@ public final class ReloadState {
         return target;
     }
 
-    /** Returns whether the target comes from an edit, as opposed to the accepted configuration. */
-    public boolean isTargetEdit() {
-        return isTargetEdit;
-    }
-
     /** Returns the structure that {@code haproxy.cfg} should have, or null to leave it alone. */
     public @Nullable Structure onDisk() {
         return onDisk;
@@ -163,11 +134,6 @@ public final class ReloadState {
         return running;
     }
 
-    /** Returns the structures that HAProxy is running or can load at any moment. */
-    public Stream<Structure> known() {
-        return Stream.concat(Stream.ofNullable(onDisk), Stream.ofNullable(running));
-    }
-
     /** Returns the structure that a worker has loaded, or null if either is unknown. */
     public @Nullable Structure structureOf(@Nullable Worker worker) {
         return Stream.of(onDisk, running, formerlyOnDisk)
@@ -176,22 +142,9 @@ public final class ReloadState {
                 .orElse(null);
     }
 
-    /** Returns why the accepted configuration cannot be reloaded, or why the operator must reload HAProxy. */
+    /** Returns why the target has not been loaded, or null if nothing has failed. */
     public @Nullable Rejection rejection() {
         return rejection;
-    }
-
-    /** Returns why an edit has failed, or null if it has not. */
-    public @Nullable Refusal refusalOf(@Nullable ConfigSource edit) {
-        return refusal != null && Objects.equals(refusal.source(), edit) ? refusal : null;
-    }
-
-    /**
-     * Returns the fingerprint of an edit that HAProxy was asked to load and has not loaded, or null. A stopped HAProxy
-     * does not get that edit, because it would probably fail to start.
-     */
-    public @Nullable String triedEdit() {
-        return triedEdit;
     }
 
     public long reloads() {
@@ -206,25 +159,26 @@ public final class ReloadState {
         return phase instanceof Loading;
     }
 
-    /** Returns whether a reload has been forced and has not happened yet. */
+    /** Returns whether {@code haproxy.cfg} has a structure that HAProxy is about to load, and may fail to. */
+    public boolean isUnconfirmed() {
+        return isLoading() || (onDisk != null && phase.equals(new Validated(onDisk.version())));
+    }
+
     public boolean isReloadForced() {
         return obsoleteVersion != 0;
     }
 
-    /** Returns the state after a restart. It assumes the running structure until a worker shows otherwise. */
-    ReloadState resuming(@Nullable Structure structure, @Nullable String lastTriedEdit) {
-        ReloadState next = copy();
-        next.running = structure;
-        next.triedEdit = lastTriedEdit;
-        return next;
+    /** Returns whether no reload is in progress, forced or failing. More slots may still need a manual one. */
+    public boolean isSettled() {
+        return isIdle() && !isReloadForced() && (rejection == null || rejection.cause() == Cause.NO_MASTER);
     }
 
-    /** Returns a state in which the running structure has been edited without a reload. */
-    public ReloadState adopting(Structure edited) {
+    /** Returns a state in which the running structure has been changed without a reload. */
+    public ReloadState adopting(Structure changed) {
         ReloadState next = copy();
-        next.running = edited;
-        if (onDisk != null && onDisk.version() == edited.version()) {
-            next.onDisk = edited;
+        next.running = changed;
+        if (onDisk != null && onDisk.version() == changed.version()) {
+            next.onDisk = changed;
         }
         return next;
     }
@@ -236,86 +190,40 @@ public final class ReloadState {
         return next;
     }
 
-    /** Returns a state in which a rejected structure or a refused edit is retried immediately. */
-    public ReloadState withoutRejection() {
+    /** Returns a state in which the target is validated again immediately, because its files may have changed. */
+    public ReloadState retrying() {
         ReloadState next = copy();
         next.rejection = null;
-        next.refusal = null;
-        next.triedEdit = null;
-        return next;
-    }
-
-    /** Returns a state in which the rejection of a failed load has HAProxy's explanation appended. */
-    public ReloadState explained(String cause) {
-        ReloadState next = copy();
-        if (hasEditFailed) {
-            Refusal last = Objects.requireNonNull(refusal);
-            next.refusal = new Refusal(last.source(), last.reason() + ": " + cause, null);
-        } else {
-            var last = (FailedLoad) Objects.requireNonNull(rejection);
-            next.rejection = new FailedLoad(last.reason() + ": " + cause, last.retryDelay(), last.retryAt());
-        }
+        next.phase = isLoading() ? phase : new Idle();
         return next;
     }
 
     /**
      * Returns the state after one pass.
      *
-     * @param accepted the structure of the accepted configuration, or null if there is none
-     * @param edit the structure of an edit whose queries have been answered, or null
+     * @param structure the structure that HAProxy should run, or null if there is none
      */
-    public ReloadState next(@Nullable Structure accepted, @Nullable Structure edit, Observation seen, long now) {
+    public ReloadState next(@Nullable Structure structure, Observation seen, long now) {
         ReloadState next = copy();
-        Structure wanted = accepted == null ? null : versioned(accepted, seen);
-        next.isTargetEdit = false;
-        if (edit != null && mayTry(edit, wanted, seen, now)) {
-            wanted = versioned(edit, seen);
-            next.isTargetEdit = true;
-        }
-        if (wanted != null) {
-            next.target = wanted;
-        }
+        Structure wanted = structure == null ? null : versioned(structure, seen);
+        next.target = wanted == null ? target : wanted;
         next.observe(wanted, seen, now);
         if (phase instanceof Loading load) {
             next.verify(load, seen, now);
-        } else {
-            next.withdrawAbandonedEdit(wanted);
-            if (wanted != null) {
-                next.approach(wanted, seen, now);
-            } else {
-                // An unfinished validation would keep a supervised HAProxy from being restarted.
-                next.phase = new Idle();
-            }
+        }
+        if (wanted != null
+                && next.rejection != null
+                && !next.rejection.structure().hasSameSource(wanted)) {
+            next.rejection = null;
+        }
+        if (!isLoading()) {
+            next.withdrawUnwanted(wanted);
+            next.approach(wanted, seen, now);
         }
         if (onDisk != null && next.onDisk != null && next.onDisk.version() != onDisk.version()) {
             next.formerlyOnDisk = onDisk;
         }
         return next;
-    }
-
-    /** Returns whether it is an edit's turn. A retry waits until the accepted configuration needs no reload. */
-    private boolean mayTry(Structure edit, @Nullable Structure accepted, Observation seen, long now) {
-        ConfigSource source = edit.source();
-        if (seen.worker() == null
-                && running != null
-                && triedEdit != null
-                && source != null
-                && triedEdit.equals(source.fingerprint())) {
-            return false;
-        }
-        Refusal last = refusalOf(source);
-        return last == null
-                || (last.retryAt() != null
-                        && now - last.retryAt() >= 0
-                        && (accepted == null || isInPlace(accepted, seen) || isRejected(accepted.version(), now)));
-    }
-
-    /** Returns whether HAProxy runs a structure or, if it is down, would start with it. */
-    private boolean isInPlace(Structure structure, Observation seen) {
-        Worker worker = seen.worker();
-        return worker == null
-                ? onDisk != null && onDisk.version() == structure.version()
-                : worker.version() == structure.version();
     }
 
     /**
@@ -324,7 +232,9 @@ public final class ReloadState {
      */
     private Structure versioned(Structure wanted, Observation seen) {
         Set<Long> obsolete = new HashSet<>(Set.of(obsoleteVersion));
-        known().filter(each -> !each.hasSameSource(wanted)).forEach(each -> obsolete.add(each.version()));
+        Stream.of(onDisk, running)
+                .filter(each -> each != null && !each.hasSameSource(wanted))
+                .forEach(each -> obsolete.add(each.version()));
         for (long version : List.of(seen.loadedVersion(), onDisk == null ? 0 : onDisk.version())) {
             if (!obsolete.contains(version) && Structure.hasSameHash(version, wanted.version())) {
                 return wanted.withVersion(version);
@@ -355,8 +265,8 @@ public final class ReloadState {
         running = wanted != null && wanted.version() == worker.version() ? wanted : structureOf(worker);
     }
 
-    /** Takes an edit that is no longer wanted off the disk, where a restart of HAProxy would load it. */
-    private void withdrawAbandonedEdit(@Nullable Structure wanted) {
+    /** Takes a structure that is no longer wanted off the disk, where a restart of HAProxy would load it. */
+    private void withdrawUnwanted(@Nullable Structure wanted) {
         if (running != null
                 && onDisk != null
                 && !onDisk.hasSameSource(running)
@@ -365,42 +275,49 @@ public final class ReloadState {
         }
     }
 
-    private void approach(Structure wanted, Observation seen, long now) {
-        long version = wanted.version();
-        // A failed load of the accepted configuration does not hold back an edit, which may remove its cause.
-        boolean isHeldBack = hasLoadFailed()
-                ? !isTargetEdit && (seen.worker() == null || isRejected(version, now))
-                : isRejected(version, now);
-        if (isInPlace(wanted, seen)) {
+    private void approach(@Nullable Structure wanted, Observation seen, long now) {
+        // If HAProxy is down, what counts is the version with which it would start.
+        long current = seen.worker() == null && onDisk != null ? onDisk.version() : seen.loadedVersion();
+        if (wanted != null && wanted.version() == current) {
             onDisk = wanted;
             rejection = null;
             phase = new Idle();
-        } else if (isHeldBack) {
+        } else if (wanted == null || isHeldBack(wanted, seen, now)) {
+            // An unfinished validation would keep a supervised HAProxy from being restarted.
             phase = new Idle();
-        } else if (phase.equals(new Validated(version))) {
+        } else if (phase.equals(new Validated(wanted.version()))) {
             load(wanted, seen, now);
-        } else if (!phase.equals(new Validating(version))) {
-            phase = new Validating(version);
+        } else if (!phase.equals(new Validating(wanted.version()))) {
+            phase = new Validating(wanted.version());
             action = Action.VALIDATE;
         } else if (seen.validation() != null && seen.validation().error() != null) {
-            fail(wanted, isTargetEdit, seen.validation().error(), now);
+            reject(wanted, Cause.NOT_LOADED, seen.validation().error(), now);
         } else if (seen.validation() != null) {
-            phase = new Validated(version);
+            phase = new Validated(wanted.version());
             load(wanted, seen, now);
         }
+    }
+
+    /** A failed load is retried only by a reload. At a start, it would leave HAProxy down. */
+    private boolean isHeldBack(Structure wanted, Observation seen, long now) {
+        if (rejection == null) {
+            return false;
+        }
+        boolean isDue = now - rejection.at() >= rejection.delay().toNanos();
+        return rejection.cause() == Cause.LOAD_FAILED
+                ? !isDue || seen.worker() == null
+                : !isDue && rejection.structure().version() == wanted.version();
     }
 
     private void load(Structure wanted, Observation seen, long now) {
         Worker worker = seen.worker();
         Processes processes = seen.processes();
-        if (worker == null) {
+        if (worker == null || !seen.hasMaster()) {
             onDisk = wanted;
-        } else if (!seen.hasMaster()) {
-            onDisk = wanted;
-            if (seen.written().version() == wanted.version()) {
+            if (worker != null && seen.written().version() == wanted.version()) {
                 String reason =
                         "reload HAProxy manually to apply %s, or set haproxy.master_socket to enable automatic reloads";
-                reject(wanted.version(), reason.formatted(file), now);
+                reject(wanted, Cause.NO_MASTER, reason.formatted(file), now);
             }
         } else if (processes != null
                 && !processes.isReplacing(worker.pid())
@@ -408,10 +325,7 @@ public final class ReloadState {
                 && now - lastReloadAt >= MIN_RELOAD_INTERVAL.toNanos()) {
             onDisk = wanted;
             if (seen.written().version() == wanted.version()) {
-                phase = new Loading(wanted, isTargetEdit, processes.failed(), now, 1);
-                if (isTargetEdit && wanted.source() != null) {
-                    triedEdit = wanted.source().fingerprint();
-                }
+                phase = new Loading(wanted, processes.failed(), now, 1);
                 action = Action.RELOAD;
             }
         }
@@ -434,32 +348,23 @@ public final class ReloadState {
                 && worker.version() == load.structure().version()
                 && processes.workers().contains(worker.pid())) {
             phase = new Idle();
-            triedEdit = load.isEdit() ? null : triedEdit;
             reloads++;
             lastReloadAt = now;
         } else if (processes != null && hasFailed(processes, load, age)) {
             onDisk = running;
-            phase = new Idle();
-            String reason = "HAProxy could not load the configuration";
-            hasEditFailed = load.isEdit();
-            if (hasEditFailed) {
-                refusal = new Refusal(load.structure().source(), reason, null);
-            } else {
-                Duration delay = nextBackoffDelay();
-                rejection = new FailedLoad(reason, delay, now + delay.toNanos());
-            }
-            action = Action.EXPLAIN_FAILURE;
+            String reason = "HAProxy could not load the configuration: " + seen.loadError();
+            reject(load.structure(), Cause.LOAD_FAILED, reason, now);
         } else if (age < (isBusy ? LOAD_TIMEOUT : RELOAD_TIMEOUT).toNanos()) {
             return;
         } else if (load.attempts() < MAX_ATTEMPTS) {
-            phase = new Loading(load.structure(), load.isEdit(), load.failedBefore(), now, load.attempts() + 1);
+            phase = new Loading(load.structure(), load.failedBefore(), now, load.attempts() + 1);
             action = Action.RELOAD;
         } else {
             String reason = "HAProxy did not load %s after repeated reload requests; check that the "
                     + "master responds on haproxy.master_socket and that HAProxy is "
                     + "started with -f for this file. In a container, mount the file's "
                     + "directory instead of the file itself";
-            fail(load.structure(), load.isEdit(), reason.formatted(file), now);
+            reject(load.structure(), Cause.NOT_LOADED, reason.formatted(file), now);
         }
     }
 
@@ -474,40 +379,14 @@ public final class ReloadState {
     }
 
     /**
-     * Returns the retry delay after a failed load. The delay is long because a retry is disruptive if another process
-     * is using one of the configured ports. HAProxy then spends two seconds trying to bind that port, and accepts no
-     * connections on its other ports during that time.
+     * Records a failure. The delay after a failed load grows, because a retry is disruptive if another process uses a
+     * configured port. HAProxy then spends two seconds trying to bind it, and accepts no connections meanwhile.
      */
-    private Duration nextBackoffDelay() {
-        long previousMillis =
-                rejection instanceof FailedLoad last ? last.retryDelay().toMillis() : 0;
-        return Duration.ofMillis(LOAD_BACKOFF.nextMillis(previousMillis));
-    }
-
-    private void fail(Structure structure, boolean isEdit, String reason, long now) {
-        if (isEdit) {
-            phase = new Idle();
-            refusal = new Refusal(structure.source(), reason, now + MIN_RETRY_DELAY.toNanos());
-        } else {
-            reject(structure.version(), reason, now);
-        }
-    }
-
-    private void reject(long version, String reason, long now) {
+    private void reject(Structure structure, Cause cause, String reason, long now) {
+        Duration delay = cause == Cause.LOAD_FAILED && rejection != null && rejection.cause() == cause
+                ? Duration.ofMillis(LOAD_BACKOFF.nextMillis(rejection.delay().toMillis()))
+                : MIN_RETRY_DELAY;
         phase = new Idle();
-        rejection = new RejectedVersion(version, reason, now + MIN_RETRY_DELAY.toNanos());
-    }
-
-    /** Such a failure is retried only by a reload. At a start, it would leave HAProxy down. */
-    private boolean hasLoadFailed() {
-        return rejection instanceof FailedLoad;
-    }
-
-    private boolean isRejected(long version, long now) {
-        return switch (rejection) {
-            case null -> false;
-            case FailedLoad failed -> now - failed.retryAt() < 0;
-            case RejectedVersion rejected -> rejected.version() == version && now - rejected.retryAt() < 0;
-        };
+        rejection = new Rejection(structure, cause, reason, now, delay);
     }
 }

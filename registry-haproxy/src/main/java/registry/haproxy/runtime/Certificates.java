@@ -43,9 +43,14 @@ public final class Certificates {
     public static boolean haveChanged(String configText, RuntimeApi.Session session, Instant now) throws IOException {
         Instant loaded = now.minusSeconds(session.info("Uptime_sec") + 1);
         return Stream.concat(
-                        session.send("show ssl cert").lines(),
+                        session.send("show ssl cert").lines().map(Certificates::fileOrItsDirectory),
                         FILE_OPTION.matcher(configText).results().map(match -> match.group(1)))
                 .anyMatch(file -> changedAt(file).isAfter(loaded));
+    }
+
+    /** The deletion of a loaded certificate shows only in the ctime of its directory. */
+    private static String fileOrItsDirectory(String file) {
+        return file.startsWith("/") && Files.notExists(Path.of(file)) ? file.replaceFirst("[^/]*$", "") : file;
     }
 
     /**

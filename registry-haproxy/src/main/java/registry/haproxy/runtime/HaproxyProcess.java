@@ -58,10 +58,10 @@ public final class HaproxyProcess {
     private volatile boolean closed;
 
     @GuardedBy("this")
-    private boolean hasRun;
+    private long startedAt;
 
     @GuardedBy("this")
-    private long startedAt;
+    private long starts;
 
     public HaproxyProcess(HaproxyConfig haproxy, Path masterSocket, Redirect output, Clock clock) throws IOException {
         this.clock = clock;
@@ -74,9 +74,9 @@ public final class HaproxyProcess {
         Files.createDirectories(haproxy.installation().socket().getParent());
     }
 
-    /** Returns whether HAProxy has been started or adopted at least once. */
-    public synchronized boolean hasRun() {
-        return hasRun;
+    /** Returns the number of attempts to start or adopt HAProxy. */
+    public synchronized long starts() {
+        return starts;
     }
 
     /**
@@ -95,10 +95,10 @@ public final class HaproxyProcess {
         if (clock.nanos() - startedAt < MIN_RESTART_INTERVAL.toNanos()) {
             return;
         }
+        starts++;
         Optional<ProcessHandle> found = findRunningMaster();
         if (found.isPresent()) {
             handle = found.get();
-            hasRun = true;
             log.info("adopted running HAProxy: pid={}", found.get().pid());
             return;
         }
@@ -118,7 +118,6 @@ public final class HaproxyProcess {
                 .start();
         handle = process.toHandle();
         startedAt = clock.nanos();
-        hasRun = true;
         log.info("started HAProxy: command=\"{}\" pid={}", String.join(" ", command), process.pid());
     }
 

@@ -13,6 +13,8 @@ import registry.haproxy.runtime.Worker;
  *
  * @param target the structure that HAProxy should run, or null if no pass has succeeded
  * @param worker the worker at the start of the pass, or null if none responded
+ * @param reloads the number of reloads since startup
+ * @param isLoading whether a reload is in progress
  * @param changes the number of changes made through the runtime API since startup
  * @param outage why HAProxy counts as down, or null if it does not
  */
@@ -22,17 +24,12 @@ public record PassResult(
         List<View> services,
         @Nullable Worker worker,
         boolean isInSync,
-        Reloads reloads,
+        long reloads,
+        boolean isLoading,
         long changes,
         @Nullable String outage,
-        List<String> problems) {
-    /**
-     * The reloads that have been performed since startup.
-     *
-     * @param isLoading whether a reload is in progress
-     */
-    public record Reloads(long count, boolean isLoading) {}
-
+        List<String> problems,
+        EditVerdict verdict) {
     List<Slot> slots(String backend) {
         return worker == null ? List.of() : worker.slots(backend);
     }

@@ -138,8 +138,8 @@ public final class StatusBoard {
             r.changes = pass.changes();
             r.desiredVersion = pass.target() == null ? 0 : pass.target().version();
             r.loadedVersion = pass.worker() == null ? 0 : pass.worker().version();
-            r.reloads = pass.reloads().count();
-            r.lastReloadAt = pass.reloads().count() == previous.reloads() ? previous.lastReloadAt() : Instant.now();
+            r.reloads = pass.reloads();
+            r.lastReloadAt = pass.reloads() == previous.reloads() ? previous.lastReloadAt() : Instant.now();
             r.statsPage = config.haproxy().statsPage();
             r.unpublishedServices = config.unpublishedServices();
             r.expiringCertificates = expiringCertificates;

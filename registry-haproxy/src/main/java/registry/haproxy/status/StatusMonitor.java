@@ -5,7 +5,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -17,8 +16,6 @@ import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.DesiredState.View;
 import registry.haproxy.catalog.ServerWeights.Health;
 import registry.haproxy.reload.OldWorkers;
-import registry.haproxy.render.ConfigRenderer;
-import registry.haproxy.render.Structure;
 import registry.haproxy.runtime.Certificates;
 import registry.haproxy.runtime.ErrorRateTracker;
 import registry.haproxy.runtime.RuntimeApi;
@@ -41,32 +38,23 @@ public final class StatusMonitor implements AutoCloseable {
     private final OldWorkers oldWorkers;
     private final StatusBoard board;
     private final Clock clock;
-    private final Consumer<String> forceReload;
     private final Loop loop;
     private final ErrorRateTracker errorRates = new ErrorRateTracker();
 
     private volatile @Nullable PassResult latest;
-    private volatile @Nullable EditVerdict verdict;
     private volatile boolean isLoading;
 
-    private @Nullable ConfigRenderer certificatesCheckedFor;
     private long certificatesCheckedAt;
     private long expiryCheckedForPid;
     private boolean isReportSaved;
 
     public StatusMonitor(
-            RuntimeApi haproxy,
-            DesiredState desired,
-            OldWorkers oldWorkers,
-            StatusBoard board,
-            Clock clock,
-            Consumer<String> forceReload) {
+            RuntimeApi haproxy, DesiredState desired, OldWorkers oldWorkers, StatusBoard board, Clock clock) {
         this.haproxy = haproxy;
         this.desired = desired;
         this.oldWorkers = oldWorkers;
         this.board = board;
         this.clock = clock;
-        this.forceReload = forceReload;
         this.loop = new Loop("status-monitor", clock, this::step);
     }
 
@@ -77,18 +65,10 @@ public final class StatusMonitor implements AutoCloseable {
     public void update(PassResult pass) {
         PassResult previous = latest;
         latest = pass;
-        isLoading = pass.reloads().isLoading();
+        isLoading = pass.isLoading();
         if (previous == null) {
             loop.start();
-        } else if (previous.renderer() != pass.renderer()) {
-            loop.wake();
-        }
-    }
-
-    /** Records the verdict of the pass that was last passed to {@link #update}. It is saved after the report. */
-    public void setVerdict(EditVerdict next) {
-        if (!next.equals(verdict)) {
-            verdict = next;
+        } else if (previous.renderer() != pass.renderer() || !previous.verdict().equals(pass.verdict())) {
             loop.wake();
         }
     }
@@ -104,13 +84,12 @@ public final class StatusMonitor implements AutoCloseable {
     }
 
     private Duration step(long now) throws IOException {
-        EditVerdict lastVerdict = verdict;
         PassResult pass = Objects.requireNonNull(latest);
         List<String> outages = new ArrayList<>(Stream.ofNullable(pass.outage()).toList());
         if (pass.worker() != null) {
             try (Session session = haproxy.connect()) {
                 errorRates.sample(session, now, clock.now());
-                checkCertificates(pass, session, now);
+                checkCertificates(pass.worker().pid(), session, now);
                 outages.addAll(connectionProblems(session));
             } catch (IOException e) {
                 // The reconciler reports an HAProxy that keeps failing to respond.
@@ -151,9 +130,7 @@ public final class StatusMonitor implements AutoCloseable {
             board.save();
             isReportSaved = true;
         }
-        if (lastVerdict != null) {
-            lastVerdict.save(pass.renderer().config().dataDir());
-        }
+        pass.verdict().save(pass.renderer().config().dataDir());
         return INTERVAL;
     }
 
@@ -165,30 +142,16 @@ public final class StatusMonitor implements AutoCloseable {
                                 .anyMatch(slot -> slot.isInService() && slot.health() == Health.FAILED));
     }
 
-    /** Checks the certificates once a minute, and after each configuration change or reload. */
-    private void checkCertificates(PassResult pass, Session session, long now) throws IOException {
-        Structure target = pass.target();
-        boolean isDue = pass.renderer() != certificatesCheckedFor
-                || now - certificatesCheckedAt >= CERTIFICATE_CHECK_INTERVAL.toNanos();
-        if (target == null || isLoading) {
-            return;
-        }
-        long pid = Objects.requireNonNull(pass.worker()).pid();
-        if (isDue || pid != expiryCheckedForPid) {
+    /** Looks for expiring certificates once a minute, and after each reload. */
+    private void checkCertificates(long pid, Session session, long now) throws IOException {
+        boolean isDue =
+                pid != expiryCheckedForPid || now - certificatesCheckedAt >= CERTIFICATE_CHECK_INTERVAL.toNanos();
+        if (isDue && !isLoading) {
             board.setExpiringCertificates(
                     Certificates.expiringBefore(clock.now().plus(CERTIFICATE_WARNING_PERIOD), session));
             expiryCheckedForPid = pid;
+            certificatesCheckedAt = now;
         }
-        if (!isDue) {
-            return;
-        }
-        var config = new StringBuilder(pass.renderer().otherFiles()).append(target.text());
-        target.backends().values().forEach(backend -> config.append(backend.options()));
-        if (Certificates.haveChanged(config.toString(), session, clock.now())) {
-            forceReload.accept("certificate file changed");
-        }
-        certificatesCheckedFor = pass.renderer();
-        certificatesCheckedAt = now;
     }
 
     private List<String> connectionProblems(Session session) throws IOException {

@@ -28,8 +28,8 @@ class ReloadStateTest {
     private long workerPid = 7;
     private long loaded = 1 << 8;
     private Worker previous;
-    private Structure edit;
-    private ReloadState state = new ReloadState(Path.of("/haproxy.cfg"), structure(loaded), now);
+    private ConfigSource source;
+    private ReloadState state = new ReloadState(Path.of("/haproxy.cfg"), structure(loaded), null, now);
 
     private static Structure structure(long version) {
         return new Structure(version, "", Map.of(), new RouteMaps(Map.of()), "/state", false);
@@ -46,8 +46,10 @@ class ReloadStateTest {
                 true,
                 loading || stopped ? null : processes,
                 written,
-                new Observation.Validation(null));
-        state = state.next(structure(version), edit, seen, now);
+                new Observation.Validation(null),
+                "port in use",
+                false);
+        state = state.next(structure(version).withSource(source), seen, now);
         previous = worker;
         if (state.action() == ReloadState.Action.RELOAD) {
             requested++;
@@ -83,26 +85,21 @@ class ReloadStateTest {
         assertThat(state.onDisk().version()).isEqualTo(loaded);
         stepFor(Duration.ofSeconds(1), 6 << 8);
         assertThat(requested).as("for another version").isEqualTo(7);
-        state = state.withoutRejection();
+        state = state.retrying();
         stepFor(Duration.ofSeconds(1), VERSION);
         assertThat(requested).isEqualTo(8);
     }
 
     @Test
-    void editThatFailsToLoadIsNotRetriedAndHoldsNothingBack() {
-        var source = ConfigSource.of(ConfigReader.parse(Path.of("/in.yaml"), "services: {web: {}}"));
-        edit = structure(9 << 8).withSource(source);
+    void failedLoadDoesNotHoldBackAnotherSource() {
         failing = true;
-        stepFor(Duration.ofHours(1), loaded);
-        assertThat(requested).isEqualTo(1);
-        assertThat(state.refusalOf(source).retryAt()).isNull();
-        assertThat(state.onDisk().version()).isEqualTo(loaded);
+        stepFor(Duration.ofSeconds(10), VERSION);
+        assertThat(state.rejection().reason()).endsWith("port in use");
 
+        source = ConfigSource.of(ConfigReader.parse(Path.of("/in.yaml"), "services: {web: {}}"));
         stepFor(Duration.ofSeconds(1), VERSION);
-        assertThat(requested).as("for the accepted configuration").isEqualTo(2);
-        state = state.withoutRejection();
-        stepFor(Duration.ofSeconds(1), VERSION);
-        assertThat(state.triedEdit()).isEqualTo(source.fingerprint());
+
+        assertThat(requested).isEqualTo(2);
     }
 
     @Test

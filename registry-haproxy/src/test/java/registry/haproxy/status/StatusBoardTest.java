@@ -58,6 +58,8 @@ import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.Worker;
 
 class StatusBoardTest {
+    private static final EditVerdict VERDICT = new EditVerdict(1, 0, null, false, null);
+
     @TempDir
     private Path directory;
 
@@ -123,8 +125,7 @@ class StatusBoardTest {
         var views = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM)
                 .views(List.of(before.services().getFirst(), after.services().getLast()));
         var renderer = new ConfigRenderer(after, HaproxyVersion.MIN_SUPPORTED);
-        var pass = new PassResult(
-                renderer, null, views, null, false, new PassResult.Reloads(0, false), 0, null, List.of());
+        var pass = new PassResult(renderer, null, views, null, false, 0, false, 0, null, List.of(), VERDICT);
         var board = new StatusBoard(directory);
 
         board.update(pass, false, errorRates);
@@ -139,15 +140,14 @@ class StatusBoardTest {
         var board = new StatusBoard(directory);
         var renderer = new ConfigRenderer(config(1), HaproxyVersion.MIN_SUPPORTED);
         var views = desired.views(renderer.config().services());
-        try (var monitor = new StatusMonitor(
-                new RecordingRuntimeApi(), desired, new OldWorkers(directory), board, clock, _ -> {})) {
-            monitor.update(new PassResult(
-                    renderer, null, views, null, false, new PassResult.Reloads(0, false), 0, null, List.of()));
+        try (var monitor =
+                new StatusMonitor(new RecordingRuntimeApi(), desired, new OldWorkers(directory), board, clock)) {
+            monitor.update(new PassResult(renderer, null, views, null, false, 0, false, 0, null, List.of(), VERDICT));
             clock.advance(Duration.ofSeconds(1));
             assertThat(board.latest().services()).isEmpty();
 
-            monitor.update(new PassResult(
-                    renderer, null, views, null, false, new PassResult.Reloads(0, false), 0, "no response", List.of()));
+            monitor.update(
+                    new PassResult(renderer, null, views, null, false, 0, false, 0, "no response", List.of(), VERDICT));
             clock.advance(Duration.ofSeconds(1));
             assertThat(board.latest().services()).hasSize(1);
             assertThat(board.latest().problem()).isEqualTo("no response");
@@ -350,10 +350,12 @@ class StatusBoardTest {
                         desired.views(renderer.config().services()),
                         new Worker(1, 1, Optional.empty(), slots, slots, Set.of(), Map.of(), false),
                         false,
-                        new PassResult.Reloads(0, false),
+                        0,
+                        false,
                         0,
                         null,
-                        List.of()),
+                        List.of(),
+                        VERDICT),
                 false,
                 errorRates);
 
