@@ -23,6 +23,7 @@ import registry.api.json.Json;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.SharedAgentExtension;
+import registry.testsupport.RequiresPrograms;
 
 /**
  * Tests that {@code registry lock} limits how many child processes run concurrently, and terminates the child when the
@@ -31,6 +32,9 @@ import registry.it.fixture.SharedAgentExtension;
 @ExtendWith(SharedAgentExtension.class)
 @Execution(ExecutionMode.CONCURRENT)
 final class LockIT {
+    /** The status that Java reports for a process that has died of SIGTERM. */
+    private static final int TERMINATED = 143;
+
     private final AgentProcess agent;
     private final List<Process> running = new ArrayList<>();
 
@@ -205,7 +209,7 @@ final class LockIT {
 
         holder.descendants().forEach(ProcessHandle::destroy);
 
-        assertThat(awaitExit(holder)).as(output()).isZero();
+        assertThat(awaitExit(holder)).as(output()).isEqualTo(2);
         assertThat(Files.readAllLines(trace())).containsExactly("in", "signaled", "saved");
     }
 
@@ -251,6 +255,69 @@ final class LockIT {
     }
 
     @Test
+    void exitsWithZeroOnSignalWithoutChildExitCode() throws Exception {
+        assertThat(awaitExit(lock("-child-exit-code=false", "li/ignored", "kill $PPID; sleep 300")))
+                .as(output())
+                .isZero();
+        assertNoKeysRemain("li/ignored");
+    }
+
+    /** Java reports a fatal signal like an exit code above 128, but systemd and Python distinguish them. */
+    @ParameterizedTest
+    @ValueSource(ints = {2, 15})
+    @RequiresPrograms("python3")
+    void diesOfTheSignalThatStoppedIt(int signal) throws Exception {
+        String prefix = "li/raise-" + signal;
+        Launcher.Result parent = Launcher.run(
+                List.of(
+                        "python3",
+                        "-c",
+                        "import subprocess, sys; print(subprocess.call(sys.argv[1:]))",
+                        Launcher.registry().toString(),
+                        "lock",
+                        prefix,
+                        "kill -%d $PPID; exec sleep 300".formatted(signal)),
+                Map.of("CONSUL_HTTP_ADDR", agent.http(), "SHELL", "/bin/sh"),
+                "");
+        assertThat(parent.out().strip()).as(parent.all()).isEqualTo("-" + signal);
+        assertNoKeysRemain(prefix);
+    }
+
+    /** The script outlives its shell, and starts another process during the grace period. */
+    @Test
+    void stopsDescendantsWhenLockCommandIsKilled() throws Exception {
+        Path pid = directory.resolve("pid");
+        Path script = Files.writeString(directory.resolve("job.sh"), """
+                        trap 'sleep 300 & echo $! > %2$s; echo signaled >> %1$s; wait' TERM
+                        sleep 300 &
+                        echo in >> %1$s
+                        wait
+                        """.formatted(trace(), pid));
+        Process holder = lock("li/killed", "trap - TERM; sh %s; echo next >> %s".formatted(script, trace()));
+        await().until(() -> Files.exists(trace()));
+        assertThat(awaitExit(lock("-timeout=1ms", "li/killed", "true"))).isEqualTo(1);
+        List<ProcessHandle> processes = new ArrayList<>(holder.descendants().toList());
+
+        holder.destroyForcibly();
+
+        await().until(() -> Files.readAllLines(trace()).contains("signaled"));
+        ProcessHandle.of(Long.parseLong(Files.readString(pid).strip())).ifPresent(processes::add);
+        await().until(() -> processes.stream().noneMatch(ProcessHandle::isAlive));
+        assertThat(Files.readAllLines(trace())).containsExactly("in", "signaled");
+    }
+
+    @Test
+    void leavesBackgroundProcessOfFinishedChildRunning() throws Exception {
+        Path proceed = directory.resolve("proceed");
+        String daemon = "(until [ -e %s ]; do sleep 0.1; done; echo alive > %s) &".formatted(proceed, trace());
+        assertThat(awaitExit(lock("li/daemon", daemon))).as(output()).isZero();
+
+        Files.createFile(proceed);
+
+        await().until(() -> Files.exists(trace()));
+    }
+
+    @Test
     void terminatesChildAndReleasesLockOnSignal() throws Exception {
         Process holder = lock("li/signal", "echo in >> %s; sleep 300".formatted(trace()));
         await().until(() -> Files.exists(trace()));
@@ -258,7 +325,7 @@ final class LockIT {
         List<ProcessHandle> descendants = holder.descendants().toList();
         assertThat(descendants).isNotEmpty();
         holder.destroy();
-        assertThat(awaitExit(holder)).as(output()).isZero();
+        assertThat(awaitExit(holder)).as(output()).isEqualTo(TERMINATED);
         await().until(() -> descendants.stream().noneMatch(ProcessHandle::isAlive));
         assertThat(agent.get("/v1/session/info/" + session).text()).isEqualTo("[]");
         assertNoKeysRemain("li/signal");
@@ -276,7 +343,8 @@ final class LockIT {
 
         waiter.destroy();
 
-        assertThat(awaitExit(waiter)).as(output()).isEqualTo(1);
+        assertThat(awaitExit(waiter)).as(output()).isEqualTo(TERMINATED);
+        assertThat(output()).contains("Shutdown triggered");
         assertThat(trace()).hasContent("in");
         holder.destroy();
         awaitExit(holder);
@@ -285,7 +353,7 @@ final class LockIT {
     /** systemd and Ctrl-C signal the child too, which may then exit first. */
     @Test
     void releasesLockWhenChildExitsTogetherWithSignal() throws Exception {
-        assertThat(awaitExit(lock("li/group", "kill $PPID"))).as(output()).isZero();
+        assertThat(awaitExit(lock("li/group", "kill $PPID"))).as(output()).isIn(0, TERMINATED);
         assertNoKeysRemain("li/group");
     }
 

@@ -26,7 +26,7 @@ import registry.server.rpc.FieldLimits;
 
 /**
  * The {@code registry lock} command, which runs a child process while holding a lock. The behavior follows Consul
- * 1.9.8, except that the loss of the lock is an error.
+ * 1.9.8, except that it fails if the child has failed, was stopped or has lost the lock.
  */
 public final class LockCommand {
     /** The name of the lock key under the prefix. */
@@ -88,7 +88,9 @@ public final class LockCommand {
                         ? "Setting up lock at path: " + keyPrefix + LOCK
                         : "Setting up semaphore (limit %d) at prefix: %s".formatted(holders, prefix));
         printVerbose("Attempting lock acquisition");
-        try (var shutdown = new GracefulShutdown(LockSession.KILL_GRACE_PERIOD.multipliedBy(2));
+        boolean reportsChild = !flags.isGiven("child-exit-code") || flags.isOn("child-exit-code");
+        var shutdown = new GracefulShutdown(LockSession.KILL_GRACE_PERIOD.multipliedBy(2));
+        try (shutdown;
                 var session = LockSession.create(agent, name, retries, holders == 1, Clock.SYSTEM)) {
             ClusterLock lock = holders == 1
                     ? new KeyLock(session, KvCommands.path(keyPrefix + LOCK))
@@ -98,8 +100,18 @@ public final class LockCommand {
             int status = runChild(lock, session, child);
             shutdown.beginCleanup();
             release(lock);
-            if (status != 0 && flags.isOn("child-exit-code")) {
+            if (status != 0 && reportsChild) {
                 throw CommandException.silentExit(status);
+            }
+        } catch (CommandException e) {
+            // Print the error here, because the signal would end the process before the caller does.
+            if (!e.text().isEmpty()) {
+                terminal.printError(e.text());
+            }
+            throw CommandException.silentExit(e.code());
+        } finally {
+            if (reportsChild) {
+                shutdown.raiseReceivedSignal();
             }
         }
     }
@@ -201,18 +213,19 @@ public final class LockCommand {
      * Runs the child process and terminates it if the lock is lost, the session renewal is overdue, or this command is
      * interrupted.
      *
-     * @return 2 if the child cannot be started or exits with a nonzero status, or 0 if the child succeeds or this
-     *     method terminates it
+     * @return 0 if the child succeeds, or 2 if it cannot be started, exits with a nonzero status or is terminated
      */
     private int runChild(ClusterLock lock, LockSession session, ProcessBuilder builder) {
         printVerbose("Starting handler");
-        Process child;
-        try {
-            child = builder.start();
+        try (var watchdog = new JobWatchdog(LockSession.KILL_GRACE_PERIOD)) {
+            return awaitChild(lock, session, watchdog.start(builder));
         } catch (IOException e) {
             terminal.printError("Error running handler: " + e.getMessage());
             return CHILD_FAILED;
         }
+    }
+
+    private int awaitChild(ClusterLock lock, LockSession session, Process child) {
         List<Thread> watches = List.of(
                 terminateAfter(lock::awaitLoss, StopReason.LOCK_LOST),
                 terminateAfter(session::awaitRenewalOverdue, StopReason.RENEWAL_OVERDUE));
@@ -233,7 +246,7 @@ public final class LockCommand {
                 terminal.printError(cause.message);
             }
             terminate(child);
-            return 0;
+            return CHILD_FAILED;
         } finally {
             watches.forEach(Thread::interrupt);
             ProcessTrees.kill(child.toHandle());

@@ -3,6 +3,8 @@ package registry.cli.terminal;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import registry.common.os.Signal;
 
 /**
  * Lets a command clean up when the process receives a termination signal. The first signal interrupts the command's
@@ -10,10 +12,13 @@ import java.util.concurrent.TimeUnit;
  * as this object is closed.
  */
 public final class GracefulShutdown implements AutoCloseable {
+    private static final int SIGNAL_EXIT_OFFSET = 128;
+
     private final CountDownLatch done = new CountDownLatch(1);
     private final Thread command = Thread.currentThread();
     private final Thread hook = new Thread(this::stop);
     private final Duration timeout;
+    private volatile @Nullable Signal received;
 
     /** Guarded by {@code this}. */
     private boolean isInterruptible = true;
@@ -26,7 +31,25 @@ public final class GracefulShutdown implements AutoCloseable {
     public GracefulShutdown(Duration timeout) {
         this.timeout = timeout;
         Runtime.getRuntime().addShutdownHook(hook);
-        StopSignals.handle(this::stop);
+        StopSignals.handle(signal -> {
+            received = signal;
+            stop();
+        });
+    }
+
+    /**
+     * Ends the process with SIGINT or SIGTERM if it has received that signal. A shell then reports a failure, whereas
+     * systemd counts it as a clean stop. No exit code has both effects.
+     *
+     * @throws CommandException with the code that a shell would report, if the signal has no effect. This is the case
+     *     for the first process of a container.
+     */
+    public void raiseReceivedSignal() {
+        Signal signal = received;
+        if (signal != null) {
+            signal.raiseWithDefaultAction();
+            throw CommandException.silentExit(SIGNAL_EXIT_OFFSET + signal.number());
+        }
     }
 
     /**

@@ -1,6 +1,8 @@
 package registry.cli.terminal;
 
 import java.util.List;
+import java.util.function.Consumer;
+import registry.common.os.Signal;
 import registry.common.os.SignalHandler;
 
 /**
@@ -12,14 +14,14 @@ public final class StopSignals {
 
     /** Makes the process exit with status 0 on either signal. */
     public static void exitSuccessfully() {
-        handle(() -> System.exit(0));
+        handle(_ -> System.exit(0));
     }
 
     /** Runs {@code action} on another thread on either signal, instead of exiting. */
-    public static void handle(Runnable action) {
-        for (String signal : List.of("INT", "TERM")) {
+    public static void handle(Consumer<Signal> action) {
+        for (Signal signal : List.of(Signal.INT, Signal.TERM)) {
             try {
-                SignalHandler.install(signal, action);
+                SignalHandler.install(signal.name(), () -> action.accept(signal));
             } catch (ReflectiveOperationException e) {
                 // The JVM handles no signals with -Xrs. The signal then ends the process.
             }

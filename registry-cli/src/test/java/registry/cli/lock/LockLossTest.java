@@ -24,6 +24,25 @@ class LockLossTest {
     LockLossTest() throws IOException {}
 
     @ParameterizedTest
+    @CsvSource({
+        "job exit 7, 2",
+        "-shell=false job ./missing, 2",
+        "job kill -9 $$, 2",
+        "-child-exit-code job exit 7, 2",
+        "-child-exit-code=false job exit 7, 0",
+        "-child-exit-code=false -shell=false job ./missing, 0"
+    })
+    void reportsFailedChildUnlessDisabled(String args, int code) {
+        line.on("PUT " + KEY + "?flags=" + KeyLock.FLAGS + "&release=id", 200, "true");
+
+        CommandLine.Result result = line.run(("lock " + args).split(" "));
+
+        assertThat(result.err()).contains("Error running handler");
+        assertThat(result.code()).isEqualTo(code);
+        assertThat(line.requests()).anyMatch(request -> request.contains("release=id"));
+    }
+
+    @ParameterizedTest
     @CsvSource({"true, 0, ''", "false, 2, Lock lost before the child exited"})
     void failsIfOnlyTheReleaseRevealsTheLoss(String wasHeld, int code, String error) {
         line.on("PUT " + KEY + "?flags=" + KeyLock.FLAGS + "&release=id", 200, wasHeld);

@@ -25,6 +25,16 @@ public enum Signal {
         this.number = number;
     }
 
+    public int number() {
+        return number;
+    }
+
+    /** Removes this process's handler for this signal, and sends the signal to this process. */
+    public void raiseWithDefaultAction() {
+        SignalHandler.restoreDefault(number);
+        send(ProcessHandle.current().pid());
+    }
+
     /**
      * Sends this signal to a process, or to the process group {@code -pid} if {@code pid} is negative.
      *

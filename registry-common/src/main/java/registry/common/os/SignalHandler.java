@@ -79,6 +79,17 @@ public final class SignalHandler {
                 .invoke(null, newSignal(signal), handler == null ? ignoreHandler() : handler);
     }
 
+    /** Gives a signal the kernel's default action. */
+    static void restoreDefault(int signal) {
+        MethodHandle sigaction = Libc.function("sigaction", JAVA_INT, JAVA_INT, ADDRESS, ADDRESS);
+        try (Arena arena = Arena.ofConfined()) {
+            // SIG_DFL is 0, and allocated memory is zeroed.
+            int _ = (int) sigaction.invokeExact(signal, arena.allocate(MAX_ACTION_BYTES, 8), MemorySegment.NULL);
+        } catch (Throwable e) {
+            throw new IllegalStateException("failed to restore the default action of signal " + signal, e);
+        }
+    }
+
     private static Class<?> signalClass() throws ReflectiveOperationException {
         return Class.forName("sun.misc.Signal");
     }
