@@ -199,7 +199,8 @@ paths:
       description: |-
         Heals the network, starts or thaws all agents, and waits until the cluster has recovered. Then deletes all
         keys, sessions, lock-delays, prepared queries, services, checks and external nodes, and ends maintenance mode.
-        ACL objects are kept, and Raft indexes keep increasing.
+        If `-config` defines services or checks, the agents then reload to register them again. With ACLs, they can
+        reach the catalog after the response. ACL objects are kept, and Raft indexes keep increasing.
       requestBody: {$ref: '#/components/requestBodies/NoArguments'}
       responses:
         '200': {$ref: '#/components/responses/Cluster'}

@@ -456,6 +456,26 @@ class TestClusterIT {
     }
 
     @Test
+    void resetRestoresConfiguredServices(@TempDir Path directory) throws Exception {
+        Path config = Files.writeString(directory.resolve("web.hcl"), """
+                service { name = "web" check { ttl = "1h" status = "passing" } }
+                """);
+        try (TestCluster plain = TestCluster.of(1, "-clients=0", "-config=" + config)) {
+            Agent server = plain.start().awaitLeader();
+            server.registerService("db", 5432);
+            assertEquals(
+                    200, send(server, "PUT", "agent/check/fail/service:web", "").statusCode());
+
+            plain.reset();
+
+            assertEquals(
+                    "[]", send(server, "GET", "catalog/service/db", "").body().strip());
+            assertTrue(
+                    send(server, "GET", "health/service/web?passing", "").body().contains("service:web"));
+        }
+    }
+
+    @Test
     void reportsOutputOfCommandThatFailsToStart() {
         String[] command = {"sh", "-c", "printf 'no %s\\n' engine >&2"};
         assertFails(IllegalStateException.class, "no engine", TestCluster.ofCommand(command)::start);

@@ -239,8 +239,8 @@ public sealed class TestCluster implements AutoCloseable permits TestClusterExte
 
     /**
      * Undoes the previous test. Heals the network, and starts or thaws all agents. Then deletes all keys, sessions,
-     * lock-delays, prepared queries, services, checks and external nodes. ACL objects are kept, and Raft indexes keep
-     * increasing.
+     * lock-delays, prepared queries, services, checks and external nodes. The services and checks that {@code -config}
+     * defines are registered again. ACL objects are kept, and Raft indexes keep increasing.
      */
     public void reset() {
         command("reset", Map.of());

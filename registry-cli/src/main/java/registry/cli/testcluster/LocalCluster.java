@@ -25,14 +25,17 @@ final class LocalCluster {
     private final List<TestAgent> agents = new ArrayList<>();
     private final ClusterObserver observer;
     private final String token;
+    private final boolean hasDefinitions;
 
     /**
      * Starts the agents without waiting for them.
      *
      * @param token a management token, or "" if ACLs are disabled
+     * @param hasDefinitions whether the user's files define services or checks
      */
-    LocalCluster(ClusterLayout layout, String token) throws IOException {
+    LocalCluster(ClusterLayout layout, String token, boolean hasDefinitions) throws IOException {
         this.token = token;
+        this.hasDefinitions = hasDefinitions;
         for (int i = 0; i < layout.servers() + layout.clients(); i++) {
             agents.add(new TestAgent(layout, i, token));
             agents.getLast().spawn();
@@ -224,6 +227,33 @@ final class LocalCluster {
             new DataReset(agents, leader).run();
             leader.execute(Command.CLEAR_LOCK_DELAYS, "", deadline);
         });
+        if (hasDefinitions) {
+            restoreConfiguredServices(deadline);
+        }
+    }
+
+    /** Registers the services and checks of the user's files again. */
+    private void restoreConfiguredServices(Deadline deadline) throws InterruptedException {
+        for (TestAgent agent : agents) {
+            deadline.await(() -> agent.call("PUT", "/v1/agent/reload"));
+        }
+        // With ACLs, a definition whose token is denied would never arrive.
+        if (token.isEmpty()) {
+            for (TestAgent agent : agents) {
+                deadline.await(() -> requireSynced(agent, observer.requireLeader()));
+            }
+        }
+    }
+
+    private static void requireSynced(TestAgent agent, TestAgent leader) throws IOException, InterruptedException {
+        JsonNode services = leader.get("/v1/catalog/node/" + agent.name()).path("Services");
+        for (var service : agent.get("/v1/agent/services").properties()) {
+            require(services.has(service.getKey()), "the catalog lacks service %s on %s", service.getKey(), agent);
+        }
+        List<String> checks = leader.get("/v1/health/node/" + agent.name()).findValuesAsText("CheckID");
+        for (var check : agent.get("/v1/agent/checks").properties()) {
+            require(checks.contains(check.getKey()), "the catalog lacks check %s on %s", check.getKey(), agent);
+        }
     }
 
     // Events that otherwise need a timeout or an election

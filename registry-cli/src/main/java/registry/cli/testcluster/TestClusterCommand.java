@@ -15,6 +15,7 @@ import java.util.Base64;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.UUID;
+import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
 import registry.api.json.Json;
@@ -112,7 +113,7 @@ public final class TestClusterCommand {
     /** Starts the agents and the control API, and prints the startup line when they are ready. */
     private static void start(ClusterLayout layout, Terminal terminal) throws IOException, InterruptedException {
         writeSettings(layout);
-        var cluster = new LocalCluster(layout, managementToken(layout));
+        var cluster = startAgents(layout);
         String secret = UUID.randomUUID().toString();
         new ControlApi(cluster, secret).listen(new InetSocketAddress(layout.listen(), layout.controlPort()));
         TestAgent leader = cluster.awaitFirstStart(new Deadline(Deadline.DEFAULT_TIMEOUT));
@@ -133,10 +134,9 @@ public final class TestClusterCommand {
                         UUID.randomUUID()));
     }
 
-    /** Returns the initial management token, or "" if ACLs are disabled. */
-    private static String managementToken(ClusterLayout layout) {
+    private static LocalCluster startAgents(ClusterLayout layout) throws IOException {
         if (layout.extraConfigFiles().isEmpty()) {
-            return "";
+            return new LocalCluster(layout, /* token= */ "", /* hasDefinitions= */ false);
         }
         // Use the agents' address. The default requires a host with exactly one private address.
         ObjectNode addresses = Json.mapper()
@@ -144,8 +144,11 @@ public final class TestClusterCommand {
                 .put("bind_addr", ClusterLayout.PEER_HOST)
                 .put("advertise_addr", ClusterLayout.PEER_HOST);
         var sources = new ConfigSources(/* devMode= */ false, layout.configFiles(), "", List.of(), addresses);
-        AclConfig acl = ConfigLoader.load(sources).config().acl().server();
-        return acl.enabled() ? acl.initialManagement() : "";
+        AgentConfig config = ConfigLoader.load(sources).config();
+        AclConfig acl = config.acl().server();
+        boolean hasDefinitions = !config.definitions().services().isEmpty()
+                || !config.definitions().checks().isEmpty();
+        return new LocalCluster(layout, acl.enabled() ? acl.initialManagement() : "", hasDefinitions);
     }
 
     /**
