@@ -16,6 +16,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
@@ -268,6 +270,53 @@ class SetupCommandTest {
     }
 
     @Test
+    void keepsDataAndSnapshotsAtChosenPath() {
+        setup(root, "", List.of("-server", "-acl", "-bind=10.0.0.1", "-data-dir=my data/"));
+
+        AgentConfig config = load(root).config();
+        assertThat(config.node().dataDir()).isEqualTo(Path.of("my data").toAbsolutePath());
+        assertThat(config.snapshotAgent().path())
+                .isEqualTo(Path.of("my data-snapshots").toAbsolutePath());
+    }
+
+    @Test
+    void usesDefaultDataDirOnlyIfUserCanWriteIt() {
+        Path dataDir = Path.of("/var/lib/registry");
+        String[] args = {"setup", "-server", "-acl", "-bind=10.0.0.1", "-config-dir=" + root};
+
+        Result result = line.run(args);
+
+        if (Files.isWritable(Files.exists(dataDir) ? dataDir : dataDir.getParent())) {
+            assertThat(load(root).config().node().dataDir()).isEqualTo(dataDir);
+        } else {
+            assertThat(result.err()).contains("-data-dir");
+            assertThat(root).isEmptyDirectory();
+            setup(root, "", List.of(args).subList(1, args.length));
+        }
+        assertThat(line.run(args).out()).contains("is unchanged");
+    }
+
+    @Test
+    void concurrentRunsSucceedOnlyWithTheKeyInTheFile() throws Exception {
+        List<String> args = List.of("-server", "-acl", "-bind=10.0.0.1");
+        try (var other = new CommandLine();
+                var executor = Executors.newVirtualThreadPerTaskExecutor()) {
+            for (int i = 0; i < 10; i++) {
+                Path directory = Files.createTempDirectory(root, "node");
+                Future<Result> concurrent = executor.submit(() -> setup(other, directory, "", args));
+
+                List<Result> results = List.of(setup(directory, "", args), concurrent.get());
+
+                assertThat(results)
+                        .filteredOn(result -> result.code() == 0)
+                        .isNotEmpty()
+                        .allMatch(result -> result.out().contains(keyIn(directory)));
+                assertThat(contents(directory)).hasSize(1);
+            }
+        }
+    }
+
+    @Test
     void recordsPrivateAddressOnlyIfHostHasExactlyOne() {
         List<String> addresses = ConfigLoader.privateAddresses();
         Result result = setup(root, "", List.of("-server", "-acl"));
@@ -292,6 +341,7 @@ class SetupCommandTest {
                     -server -encrypt=c2hvcnQ= | | key size must be 16, 24 or 32 bytes
                     -server -encrypt=@missing | | open missing: no such file or directory
                     -server -config-dir= | | Invalid -config-dir: the path is empty
+                    -server -data-dir= | | Invalid -data-dir: the path is empty
                     -server -bind=eth0 | | "eth0" is not an IP address
                     -server -datacenter=a"b | | received: "a"b"
                     -server -force | {"data_dir": "/opt/consul"} | other.json already configures an agent: it sets data_dir.
@@ -364,10 +414,12 @@ class SetupCommandTest {
     }
 
     private Result setup(Path directory, String input, List<String> args) {
-        return line.runWith(
-                input,
-                Stream.concat(Stream.of("setup", "-config-dir=" + directory), args.stream())
-                        .toArray(String[]::new));
+        return setup(line, directory, input, args);
+    }
+
+    private static Result setup(CommandLine line, Path directory, String input, List<String> args) {
+        var common = Stream.of("setup", "-config-dir=" + directory, "-data-dir=/var/lib/registry");
+        return line.runWith(input, Stream.concat(common, args.stream()).toArray(String[]::new));
     }
 
     private static List<String> with(List<String> args, String extra) {

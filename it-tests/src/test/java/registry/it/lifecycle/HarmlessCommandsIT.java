@@ -84,7 +84,7 @@ final class HarmlessCommandsIT {
         haproxy.stopRegistryHaproxy();
         running.put("/v1/agent/service/register", "{\"Name\": \"web\", \"Port\": %d}".formatted(running.httpPort()));
         await().until(() -> !running.getJson("/v1/catalog/service/web").isEmpty());
-        run("registry setup -server -acl=false -bind=127.0.0.1 -config-dir=$SITE/setup");
+        run("registry setup -server -acl=false -bind=127.0.0.1 -config-dir=$SITE/setup -data-dir=$SITE/setup-data");
         run("tar -xzf '%s' -C $SITE && mv $SITE/plain $SITE/consul"
                 .formatted(Path.of("../registry-server/src/test/resources/consul/plain-data-dir.tar.gz")
                         .toAbsolutePath()));

@@ -3,6 +3,7 @@ package registry.cli.setup;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -13,8 +14,10 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.nio.file.attribute.UserPrincipalNotFoundException;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import registry.cli.terminal.CommandException;
 import registry.common.hcl.HclParser;
 import registry.common.os.DurableFiles;
 
@@ -67,18 +70,27 @@ record ConfigFile(Path directory) {
     }
 
     /**
-     * Replaces the file atomically. Only the owner and, if possible, the agent's group can read it.
+     * Writes the file atomically. Only the owner and, if possible, the agent's group can read it.
      *
+     * @param mayReplace if false, the write fails if the file exists, even if a concurrent run has just created it
      * @return whether the agent's group can read the file
      */
-    boolean write(String hcl) throws IOException {
-        Path staged = directory.resolve(".setup.staged");
+    boolean write(String hcl, boolean mayReplace) throws IOException {
+        Path staged = directory.resolve(".setup-" + UUID.randomUUID());
         DurableFiles.replace(staged, hcl.getBytes(UTF_8));
         try {
             boolean isShared = shareWithAgent(staged);
+            if (!mayReplace) {
+                // A rename cannot test atomically whether its target exists.
+                Files.createFile(path());
+            }
             Files.move(staged, path(), StandardCopyOption.ATOMIC_MOVE);
             DurableFiles.syncDirectory(directory);
             return isShared;
+        } catch (FileAlreadyExistsException e) {
+            throw new CommandException(
+                    "Nothing was written, because another process has just created %s. ".formatted(path())
+                            + "To compare its settings with yours, run this command again.");
         } finally {
             Files.deleteIfExists(staged);
         }

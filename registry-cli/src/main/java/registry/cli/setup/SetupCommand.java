@@ -3,6 +3,7 @@ package registry.cli.setup;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -22,6 +23,7 @@ import registry.common.cli.Flags;
  */
 public final class SetupCommand {
     private static final String DEFAULT_DIRECTORY = "/etc/consul.d";
+    private static final Path DEFAULT_DATA_DIR = Path.of("/var/lib/registry");
 
     /** The keys that mark a file as an agent's main configuration, such as that of Consul. */
     private static final List<String> MAIN_KEYS = List.of("data_dir", "encrypt", "server");
@@ -38,14 +40,13 @@ public final class SetupCommand {
                     "This command takes no arguments. Separate the addresses in -join with commas.");
         }
         NodeOptions options = NodeOptions.of(flags);
-        String directory = flags.get("config-dir", DEFAULT_DIRECTORY);
-        if (directory.isEmpty()) {
-            throw new CommandException("Invalid -config-dir: the path is empty, expected a directory.");
-        }
-        var file = new ConfigFile(Path.of(directory));
+        var file = new ConfigFile(directory(flags, "config-dir", DEFAULT_DIRECTORY));
+        Path dataDir = directory(flags, "data-dir", DEFAULT_DATA_DIR.toString())
+                .toAbsolutePath()
+                .normalize();
         String key = key(flags, terminal, options, file);
         String bindAddress = bindAddress(flags);
-        String hcl = options.toHcl(bindAddress, key);
+        String hcl = options.toHcl(bindAddress, key, dataDir);
         boolean isUnchanged = file.hasSettings(hcl);
         LoadedConfig loaded;
         try {
@@ -65,8 +66,11 @@ public final class SetupCommand {
         if (isUnchanged) {
             terminal.println("%s is unchanged. It configures %s.".formatted(file.path(), role));
         } else {
-            boolean isReplacement = file.exists();
-            boolean isShared = file.write(hcl);
+            if (!flags.isGiven("data-dir") && !isForSystemd(file)) {
+                requireUsableDefaultDataDir();
+            }
+            boolean isReplacement = flags.isOn("force") && file.exists();
+            boolean isShared = file.write(hcl, flags.isOn("force"));
             terminal.println("Wrote %s. It configures %s.%s"
                     .formatted(file.path(), role, isShared ? "" : " Only your user can read the file."));
             if (isReplacement) {
@@ -91,6 +95,24 @@ public final class SetupCommand {
                     "When all servers are running, create the management token and store it securely:",
                     "export CONSUL_HTTP_TOKEN=$(registry acl bootstrap -secret-only)",
                     "echo \"$CONSUL_HTTP_TOKEN\"");
+        }
+    }
+
+    private static Path directory(Flags flags, String flag, String defaultPath) {
+        String path = flags.get(flag, defaultPath);
+        if (path.isEmpty()) {
+            throw new CommandException("Invalid -%s: the path is empty, expected a directory.".formatted(flag));
+        }
+        return Path.of(path);
+    }
+
+    /** Without systemd, the agent runs as the current user, and must create its data directory itself. */
+    private static void requireUsableDefaultDataDir() {
+        if (!Files.isWritable(Files.exists(DEFAULT_DATA_DIR) ? DEFAULT_DATA_DIR : Path.of("/var/lib"))) {
+            throw new CommandException(
+                    ("Nothing was written, because your user cannot write to the data directory %1$s. Choose another "
+                                    + "one with -data-dir. If another user will run the agent, pass -data-dir=%1$s.")
+                            .formatted(DEFAULT_DATA_DIR));
         }
     }
 
@@ -176,11 +198,15 @@ public final class SetupCommand {
         }
     }
 
+    private static boolean isForSystemd(ConfigFile file) {
+        return file.directory().toAbsolutePath().normalize().equals(Path.of(DEFAULT_DIRECTORY));
+    }
+
     private static String startCommand(ConfigFile file) {
-        Path directory = file.directory().toAbsolutePath().normalize();
-        return directory.equals(Path.of(DEFAULT_DIRECTORY))
+        return isForSystemd(file)
                 ? "systemctl enable --now registry"
-                : "registry agent -config-dir=" + directory;
+                : "registry agent -config-dir="
+                        + file.directory().toAbsolutePath().normalize();
     }
 
     private static void printJoinSteps(
