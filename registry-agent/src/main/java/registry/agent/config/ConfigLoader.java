@@ -209,21 +209,32 @@ public final class ConfigLoader {
         } catch (ConfigException e) {
             return new Validation(List.of(String.valueOf(e.getMessage())), loader.warnings, null);
         }
+        try {
+            if (config != null) {
+                loadTlsFiles(config);
+            }
+        } catch (IOException e) {
+            // The agent may run on another host, as another user or in another directory.
+            loader.warnings.add("The agent will not start unless it can load its TLS files: " + e.getMessage());
+        }
         return new Validation(loader.errors, loader.warnings, config);
+    }
+
+    private static void loadTlsFiles(AgentConfig config) throws IOException {
+        if (!config.https().addresses().isEmpty()) {
+            config.https().files().load(TlsFiles.Trust.CA);
+        }
+        if (config.rpcTls().isUsed()) {
+            config.rpcTls().files().load(TlsFiles.Trust.CA);
+        }
     }
 
     /** Validates everything that an agent loads from {@code sources}, including its TLS files. */
     public static Validation validate(ConfigSources sources) {
         try {
             LoadedConfig loaded = load(sources);
-            AgentConfig config = loaded.config();
-            if (!config.https().addresses().isEmpty()) {
-                config.https().files().load(TlsFiles.Trust.CA);
-            }
-            if (config.rpcTls().isUsed()) {
-                config.rpcTls().files().load(TlsFiles.Trust.CA);
-            }
-            return new Validation(loaded.errors(), loaded.warnings(), config);
+            loadTlsFiles(loaded.config());
+            return new Validation(loaded.errors(), loaded.warnings(), loaded.config());
         } catch (ConfigException | IOException e) {
             return new Validation(List.of(String.valueOf(e.getMessage())), List.of(), null);
         }

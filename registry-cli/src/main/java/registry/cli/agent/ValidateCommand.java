@@ -9,14 +9,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
+import registry.agent.gossip.seed.GossipFiles;
 import registry.agent.gossip.seed.IsolationCheck;
 import registry.agent.migration.MigrationCheck;
 import registry.agent.migration.MigrationReport;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
+import registry.common.encryption.Keyring;
 
 /** The {@code registry validate} command, which checks a configuration without connecting to an agent. */
 public final class ValidateCommand {
@@ -61,6 +64,7 @@ public final class ValidateCommand {
                     ? errors::add
                     : error -> warnings.add("Unless it gets a key from -encrypt, the agent will not start: " + error);
             new IsolationCheck(result.config(), workingDirectory).run(lacksKey, warnings::add);
+            checkDataDir(result.config(), workingDirectory, warnings);
         }
         boolean isValid = errors.isEmpty();
         if (flags.isJson()) {
@@ -73,6 +77,22 @@ public final class ValidateCommand {
         }
         if (!isValid) {
             throw CommandException.silentExit(1);
+        }
+    }
+
+    private static void checkDataDir(AgentConfig config, Path workingDirectory, List<String> warnings) {
+        Path configured = config.node().dataDir();
+        if (configured == null || config.node().devMode()) {
+            return;
+        }
+        Path dataDir = workingDirectory.resolve(configured);
+        try {
+            if (Keyring.wouldLackConfiguredKey(config.gossip().security(), dataDir.resolve(GossipFiles.KEYRING))) {
+                warnings.add("encrypt is not in this agent's keyring, so a new node with this configuration could not "
+                        + "join. Set encrypt to the current key, which \"registry keyring -list\" shows");
+            }
+        } catch (IOException e) {
+            // Usually, only the agent's user can read the directory. The agent itself reports invalid files.
         }
     }
 

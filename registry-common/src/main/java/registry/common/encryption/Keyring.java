@@ -115,6 +115,20 @@ public final class Keyring {
                         || read(file).isEmpty());
     }
 
+    /**
+     * Returns whether {@code encrypt} is set to a key that the keyring of {@link #open} would lack, as after a
+     * rotation. Writes nothing.
+     *
+     * @throws IOException if the file is inaccessible or invalid
+     */
+    public static boolean wouldLackConfiguredKey(Config config, Path file) throws IOException {
+        if (config.encrypt().isEmpty() || !config.keyringFile() || Files.notExists(file)) {
+            return false;
+        }
+        List<GossipKey> keys = read(file);
+        return !keys.isEmpty() && !isProvisional(file, keys) && !keys.contains(GossipKey.of(config.encrypt()));
+    }
+
     private static Path provisionalMarker(Path file) {
         return file.resolveSibling(file.getFileName() + ".provisional");
     }
