@@ -23,6 +23,7 @@ import registry.agent.watch.WatchRunner;
 import registry.api.ApiException;
 import registry.common.os.DiskIo;
 import registry.common.os.DurableFiles;
+import registry.rpc.transport.TlsSelfTest;
 import registry.rpc.transport.TransportTls;
 
 /**
@@ -114,13 +115,15 @@ record ConfigReloader(
         }
         try {
             if (tls != null) {
+                TlsSelfTest.beforeReload(
+                        tls.inUse(), next.rpcTls(), loaded.config().node().server());
                 tls.reload(next.rpcTls());
             }
         } catch (IOException e) {
             errors.add("RPC: " + e.getMessage());
         }
         try {
-            // Checks must not adopt a certificate that was just rejected as expired.
+            // Checks must not adopt a certificate that was just rejected.
             if (errors.isEmpty()) {
                 local.reloadTls(next);
             }

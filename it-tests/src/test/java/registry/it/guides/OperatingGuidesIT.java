@@ -8,7 +8,6 @@ import static registry.it.guides.OperatedSite.find;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -171,7 +170,7 @@ final class OperatingGuidesIT {
                     .filter(node -> !leader.startsWith(node.address() + ":"))
                     .findFirst()
                     .orElseThrow();
-            restartRevealsWrongCertificate(first, renew);
+            reloadRejectsWrongCertificate(first);
             String serverCommand = renew.block("cert create");
             for (Node node : site.nodes()) {
                 operator.useToken("");
@@ -192,18 +191,10 @@ final class OperatingGuidesIT {
         site.restart(site.webHosts().getFirst());
     }
 
-    private void restartRevealsWrongCertificate(Node server, GuideOperator.Procedure renew) throws Exception {
+    private void reloadRejectsWrongCertificate(Node server) throws Exception {
         site.installCertificate(server, "registry tls cert create -client");
-        renew.run(server, "systemctl reload");
-        awaitServers("Healthy: +true");
-        List<Node> peers =
-                site.servers().stream().filter(node -> !node.equals(server)).toList();
-        operator.sh(server, "systemctl restart registry");
-        eventually()
-                .untilAsserted(() -> assertThat(peers.stream()
-                                .flatMap(node -> node.agent().log().lines()))
-                        .anyMatch(line -> line.contains("TLS handshake failed") && line.contains(server.address())));
-        awaitServers("Healthy: +false");
+        server.agent().signal("HUP");
+        eventually().until(() -> server.agent().log().contains("other nodes would reject this certificate"));
     }
 
     /** Repeats the health check of the restart procedure until a line starts with the pattern. */

@@ -1,7 +1,6 @@
 package registry.agent.migration;
 
 import java.io.IOException;
-import java.security.cert.CertificateParsingException;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.Collection;
@@ -16,9 +15,6 @@ import registry.rpc.transport.TransportTls;
 
 /** The part of the {@link MigrationCheck} that loads and tries out the TLS files. */
 record TlsCheck(AgentConfig config, Collection<String> warnings, Collection<String> rejected) {
-    /** The extended key usage clientAuth (RFC 5280, section 4.2.1.12). */
-    private static final String CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
-
     void run() {
         AgentConfig.Https https = config.https();
         if (!https.addresses().isEmpty()) {
@@ -68,7 +64,7 @@ record TlsCheck(AgentConfig config, Collection<String> warnings, Collection<Stri
             try {
                 TlsSelfTest.asServer(rpc);
             } catch (IOException e) {
-                rejected.add(describeRejection(loaded, "agents with these settings", e));
+                rejected.add(TlsSelfTest.describeRejection(rpc, loaded, "agents with these settings", e));
             }
         }
     }
@@ -89,30 +85,10 @@ record TlsCheck(AgentConfig config, Collection<String> warnings, Collection<Stri
             } catch (IOException e) {
                 // Consul also requires clientAuth and a trusted CA. If it works without them, then
                 // its servers do not verify clients, and the certificate serves only HTTPS.
-                boolean isForHttpsOnly =
-                        !rpc.verifyIncoming() && (excludesClientAuth(certificate) || loaded.authority() == null);
+                boolean isForHttpsOnly = !rpc.verifyIncoming() && !TlsSelfTest.mayIdentifyClient(loaded);
                 (isForHttpsOnly ? warnings : rejected)
-                        .add(describeRejection(loaded, "servers with verify_incoming", e));
+                        .add(TlsSelfTest.describeRejection(rpc, loaded, "servers with verify_incoming", e));
             }
         }
-    }
-
-    private static boolean excludesClientAuth(X509Certificate certificate) {
-        try {
-            List<String> usages = certificate.getExtendedKeyUsage();
-            return usages != null && !usages.contains(CLIENT_AUTH);
-        } catch (CertificateParsingException e) {
-            return false;
-        }
-    }
-
-    private String describeRejection(TlsFiles.Loaded loaded, String peers, IOException failure) {
-        // The handshake does not name this cause, because a client withholds such a certificate.
-        String reason = loaded.authority() == null
-                ? "its chain does not lead to a CA in " + config.rpcTls().caPath()
-                : failure.getMessage();
-        return ("%s: %s reject this certificate: %s. Replace it with one that meets the "
-                        + "\"Certificate requirements\" in docs/guides/tls.md")
-                .formatted(loaded.file(), peers, reason);
     }
 }

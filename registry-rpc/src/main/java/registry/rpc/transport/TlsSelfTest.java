@@ -2,6 +2,11 @@ package registry.rpc.transport;
 
 import java.io.IOException;
 import java.nio.channels.Pipe;
+import java.security.cert.CertificateParsingException;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import registry.common.encryption.HandshakeRejectedException;
@@ -12,7 +17,71 @@ import registry.common.tls.TlsFiles;
  * the node's own files. It uses no port.
  */
 public final class TlsSelfTest {
+    /** The extended key usage clientAuth (RFC 5280, section 4.2.1.12). */
+    private static final String CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
+
     private TlsSelfTest() {}
+
+    /**
+     * Tests the certificate and the CAs that a reload would put into effect. These cases are exempt, because the test
+     * could fail in a working cluster:
+     *
+     * <ul>
+     *   <li>The certificate in use is not from one of the node's own CAs or, on a client agent, excludes clientAuth. It
+     *       then serves only HTTPS, or the peers trust other CAs.
+     *   <li>Neither the certificate nor the CAs have changed.
+     *   <li>The new certificate is not valid yet, because this host's clock may be behind.
+     * </ul>
+     *
+     * @throws IOException if a file is invalid, or if peers with the same settings would reject the certificate
+     */
+    public static void beforeReload(TlsFiles.Loaded inUse, TransportTls.Config next, boolean isServer)
+            throws IOException {
+        boolean isVerified = next.verifyIncoming() || next.verifyOutgoing();
+        if (!isVerified || !(isServer ? inUse.authority() != null : mayIdentifyClient(inUse))) {
+            return;
+        }
+        TlsFiles.Loaded loaded = next.files().load(TlsFiles.Trust.CA);
+        X509Certificate certificate = loaded.certificate();
+        if (certificate == null
+                || loaded.validityError(Instant.now()).isPresent()
+                || (certificate.equals(inUse.certificate())
+                        && Set.copyOf(loaded.trusted()).equals(Set.copyOf(inUse.trusted())))) {
+            return;
+        }
+        try {
+            if (isServer) {
+                asServer(next);
+            } else {
+                asClient(next);
+            }
+        } catch (IOException e) {
+            throw new IOException(describeRejection(next, loaded, "other nodes would", e), e);
+        }
+    }
+
+    /** Returns whether the certificate names a trusted CA as its issuer, and does not exclude clientAuth. */
+    public static boolean mayIdentifyClient(TlsFiles.Loaded loaded) {
+        X509Certificate certificate = loaded.certificate();
+        try {
+            List<String> usages = certificate == null ? null : certificate.getExtendedKeyUsage();
+            return loaded.authority() != null && (usages == null || usages.contains(CLIENT_AUTH));
+        } catch (CertificateParsingException e) {
+            return loaded.authority() != null;
+        }
+    }
+
+    /** Returns the message for a failed test, in which {@code peers} precedes the word "reject". */
+    public static String describeRejection(
+            TransportTls.Config config, TlsFiles.Loaded loaded, String peers, IOException failure) {
+        // The handshake does not name this cause, because a client withholds such a certificate.
+        String reason = loaded.authority() == null
+                ? "its chain does not lead to a CA in " + config.caPath()
+                : failure.getMessage();
+        return ("%s: %s reject this certificate: %s. Replace it with one that meets the "
+                        + "\"Certificate requirements\" in docs/guides/tls.md")
+                .formatted(loaded.file(), peers, reason);
+    }
 
     /**
      * Connects two servers that both have these settings.
