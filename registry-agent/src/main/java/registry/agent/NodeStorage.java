@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
+import registry.agent.datadir.ConsulFingerprint;
 import registry.agent.datadir.ConsulMigration;
 import registry.agent.datadir.DataDirResolver;
 import registry.agent.datadir.DatabaseRecovery;
@@ -73,7 +74,10 @@ final class NodeStorage {
         this.gossipMetrics = gossipMetrics;
         new IsolationCheck(config, Path.of("")).enforce();
         directory = closer.register(DataDirResolver.open(config));
-        // This comes first, because an opened directory no longer looks like Consul's.
+        // These come first, because an opened directory no longer looks like Consul's.
+        if (config.node().server() && !directory.temporary()) {
+            ConsulFingerprint.verifyOrRecord(directory.path());
+        }
         migration = ConsulMigration.begin(directory.path());
         DataDirectory locked = closer.register(DataDirectory.open(directory.path()));
         writePidFile(config.process().pidFile(), closer);

@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.agent.datadir.ConsulFingerprint;
 import registry.agent.gossip.seed.GossipFiles;
 import registry.cli.CommandLine.Result;
 
@@ -50,6 +51,19 @@ class ValidateHostFilesTest {
         Files.copy(CERTIFICATES.resolve("server.key"), key);
 
         assertThat(warnings(hcl)).doesNotContain("will not start");
+    }
+
+    @Test
+    void failsOnceConsulHasWrittenToDataDirOfServer() throws IOException {
+        writeDataFile("format", "1");
+        ConsulFingerprint.verifyOrRecord(directory.resolve("data"));
+        assertThat(validate("").code()).isZero();
+
+        writeDataFile("raft/raft.db", "term 1");
+
+        Result result = validate("");
+        assertThat(result.code()).isEqualTo(1);
+        assertThat(result.err()).contains("Consul has written");
     }
 
     @Test

@@ -192,6 +192,12 @@ final class ConsulDataIT {
             agent.restart();
             assertThat(keys(agent)).isEqualTo(309);
             assertThat(data.resolve("raft/raft.db")).hasBinaryContent(log);
+
+            agent.kill();
+            Files.write(data.resolve("raft/raft.db"), Arrays.copyOf(log, log.length + 1));
+            agent.spawn();
+            assertThat(agent.awaitExit(WAIT_TIMEOUT)).as(agent.logTail()).isEqualTo(1);
+            assertThat(agent.log()).contains("Consul has written");
         }
     }
 

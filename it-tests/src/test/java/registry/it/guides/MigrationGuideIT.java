@@ -586,7 +586,10 @@ final class MigrationGuideIT {
             assertThat(operator.trySh(server, "registry status").out()).contains("probably Consul");
 
             for (Node node : cluster.nodes()) {
-                assertThat(operator.follow(GUIDE, CHECK).run(node, "validate")).contains(NOT_IMPORTED);
+                Launcher.Result check =
+                        operator.trySh(node, operator.follow(GUIDE, CHECK).block("validate"));
+                assertThat(check.exit()).as(check.out()).isEqualTo(node.isServer() ? 1 : 0);
+                assertThat(check.out()).contains(node.isServer() ? "Consul has written" : NOT_IMPORTED);
                 Set<String> before = entries(node);
                 rollBack.run(node, "mktemp");
                 assertOnlyMoved(before, entries(node));

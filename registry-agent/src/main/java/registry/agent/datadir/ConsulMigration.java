@@ -97,8 +97,7 @@ public final class ConsulMigration {
      * accident. The warning therefore leaves that decision to the operator.
      */
     public static Optional<String> importWarning(Path dataDir) throws IOException {
-        boolean isInterrupted = Files.exists(dataDir.resolve(MARKER_FILE)) && !isAwaitingRestore(dataDir);
-        if (!hasOwnData(dataDir) || !hasConsulData(dataDir) || isInterrupted) {
+        if (!keepsOwnData(dataDir) || !hasConsulData(dataDir)) {
             return Optional.empty();
         }
         return Optional.of(("Consul's data in %s will not be imported, because registry already has its own "
@@ -107,6 +106,12 @@ public final class ConsulMigration {
                         + "have returned to Consul since, complete the last step "
                         + "of docs/guides/roll-back-to-consul.md before you migrate again")
                 .formatted(dataDir));
+    }
+
+    /** Returns whether the directory has registry's data, and no interrupted import that would replace it. */
+    static boolean keepsOwnData(Path dataDir) throws IOException {
+        boolean isInterrupted = Files.exists(dataDir.resolve(MARKER_FILE)) && !isAwaitingRestore(dataDir);
+        return hasOwnData(dataDir) && !isInterrupted;
     }
 
     /** Returns whether a server has started in the directory, and has not seen a restore yet. */

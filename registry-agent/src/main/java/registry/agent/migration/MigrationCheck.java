@@ -15,6 +15,7 @@ import registry.agent.autojoin.NoAddressesException;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
+import registry.agent.datadir.ConsulFingerprint;
 import registry.agent.datadir.ConsulMigration;
 import registry.agent.gossip.seed.IsolationCheck;
 import registry.common.os.DurableFiles;
@@ -91,6 +92,12 @@ public final class MigrationCheck {
     private void checkData(AgentConfig config) {
         try {
             Path dataDir = accessibleDataDir();
+            Optional<String> conflict =
+                    dataDir == null || !config.node().server() ? Optional.empty() : ConsulFingerprint.error(dataDir);
+            if (conflict.isPresent()) {
+                rejected.add(conflict.get());
+                return;
+            }
             Optional<String> ignoredData = dataDir == null ? Optional.empty() : ConsulMigration.importWarning(dataDir);
             ignoredData.ifPresent(warnings::add);
             if (config.node().server()

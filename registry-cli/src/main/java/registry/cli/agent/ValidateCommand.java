@@ -12,6 +12,7 @@ import java.util.function.Consumer;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
+import registry.agent.datadir.ConsulFingerprint;
 import registry.agent.gossip.seed.GossipFiles;
 import registry.agent.gossip.seed.IsolationCheck;
 import registry.agent.migration.MigrationCheck;
@@ -64,7 +65,7 @@ public final class ValidateCommand {
                     ? errors::add
                     : error -> warnings.add("Unless it gets a key from -encrypt, the agent will not start: " + error);
             new IsolationCheck(result.config(), workingDirectory).run(lacksKey, warnings::add);
-            checkDataDir(result.config(), workingDirectory, warnings);
+            checkDataDir(result.config(), workingDirectory, errors, warnings);
         }
         boolean isValid = errors.isEmpty();
         if (flags.isJson()) {
@@ -80,13 +81,17 @@ public final class ValidateCommand {
         }
     }
 
-    private static void checkDataDir(AgentConfig config, Path workingDirectory, List<String> warnings) {
+    private static void checkDataDir(
+            AgentConfig config, Path workingDirectory, List<String> errors, List<String> warnings) {
         Path configured = config.node().dataDir();
         if (configured == null || config.node().devMode()) {
             return;
         }
         Path dataDir = workingDirectory.resolve(configured);
         try {
+            if (config.node().server()) {
+                ConsulFingerprint.error(dataDir).ifPresent(errors::add);
+            }
             if (Keyring.wouldLackConfiguredKey(config.gossip().security(), dataDir.resolve(GossipFiles.KEYRING))) {
                 warnings.add("encrypt is not in this agent's keyring, so a new node with this configuration could not "
                         + "join. Set encrypt to the current key, which \"registry keyring -list\" shows");
