@@ -170,7 +170,7 @@ public final class ConsulMigration {
                         && importState(config, server);
             }
             // Store the registrations last. After a failed import, Consul may run again and remove some.
-            importRegistrations(config, store);
+            importRegistrations(store);
         }
         if (isStateImported || !ConsulState.isAt(dataDir)) {
             deleteMarker();
@@ -185,10 +185,8 @@ public final class ConsulMigration {
         isPending = false;
     }
 
-    private void importRegistrations(AgentConfig config, LocalStore store) throws IOException {
-        Registrations found = registrations(
-                ConsulAgentStateReader.read(dataDir, Instant.now()),
-                config.checks().enableScripts());
+    private void importRegistrations(LocalStore store) throws IOException {
+        Registrations found = registrations(ConsulAgentStateReader.read(dataDir, Instant.now()));
         store.importDefinitions(found.services(), found.checks());
         log.info(
                 "imported registrations from Consul: services={} checks={}",
@@ -230,24 +228,11 @@ public final class ConsulMigration {
      */
     record Registrations(List<ServiceDefinition> services, List<CheckDefinition> checks, List<String> skipped) {}
 
-    /**
-     * Parses the registrations in Consul's files. Registrations that cannot be parsed are skipped. Script checks are
-     * also skipped unless {@code scriptsEnabled} is true.
-     *
-     * @param scriptsEnabled whether script checks may be registered through the API
-     */
-    static Registrations registrations(ConsulAgentStateReader files, boolean scriptsEnabled) {
+    /** Parses the registrations in Consul's files. Registrations that cannot be parsed are skipped. */
+    static Registrations registrations(ConsulAgentStateReader files) {
         List<String> skipped = new ArrayList<>(files.unreadable());
         List<ServiceDefinition> services = read(files.services(), ServiceDefinitionParser::service, skipped);
-        List<CheckDefinition> checks =
-                new ArrayList<>(read(files.checks(), in -> in.record(CheckDefinition.class), skipped));
-        checks.removeIf(check -> {
-            boolean isSkipped = check.isScript() && !scriptsEnabled;
-            if (isSkipped) {
-                skipped.add("check " + check.id() + ": enable_script_checks is false");
-            }
-            return isSkipped;
-        });
+        List<CheckDefinition> checks = read(files.checks(), in -> in.record(CheckDefinition.class), skipped);
         return new Registrations(services, checks, skipped);
     }
 

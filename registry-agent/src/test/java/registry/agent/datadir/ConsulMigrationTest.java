@@ -40,11 +40,7 @@ class ConsulMigrationTest {
     }
 
     private ConsulMigration.Registrations read() throws IOException {
-        return read(true);
-    }
-
-    private ConsulMigration.Registrations read(boolean scripts) throws IOException {
-        return ConsulMigration.registrations(ConsulAgentStateReader.read(dir, NOW), scripts);
+        return ConsulMigration.registrations(ConsulAgentStateReader.read(dir, NOW));
     }
 
     @Test
@@ -128,13 +124,11 @@ class ConsulMigrationTest {
     }
 
     @Test
-    void importsScriptChecksOnlyWhenEnabled() throws Exception {
+    void importsScriptChecks() throws Exception {
         file(
                 "checks/1",
                 "{\"Check\":{\"CheckID\":\"script\",\"Name\":\"c\"},\"ChkType\":{\"ScriptArgs\":[\"true\"],\"Interval\":10000000000}}");
-        assertThat(read(true).checks()).hasSize(1);
-        assertThat(read(false).checks()).isEmpty();
-        assertThat(read(false).skipped()).containsExactly("check script: enable_script_checks is false");
+        assertThat(read().checks()).hasSize(1);
     }
 
     @Test

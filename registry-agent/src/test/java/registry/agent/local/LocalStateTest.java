@@ -409,20 +409,29 @@ class LocalStateTest {
     }
 
     @Test
-    void removesStoredScriptChecksWhenScriptsAreDisabled() throws Exception {
-        var flags = LocalFixture.flags().put("enable_script_checks", true);
+    void storedScriptCheckIsCriticalWhileScriptsAreDisabled() throws Exception {
+        var enabled = LocalFixture.config(LocalFixture.flags().put("enable_script_checks", true));
         local.close();
-        local = new LocalFixture(dir, servers, clock, LocalFixture.config(flags), NO_DEFINITIONS);
+        local = new LocalFixture(dir, servers, clock, enabled, NO_DEFINITIONS);
         var script = Checks.script("s", Duration.ofMinutes(1), "true");
-        local.state.addService(ALLOW_ALL, service("web", "web", script, ttl("t")), false);
+        local.state.addService(ALLOW_ALL, service("web", "web", script), false);
+        awaitWakeUp().until(() -> local.state.checks().get("s").isPassing());
+
+        for (int restart = 0; restart < 2; restart++) {
+            open(NO_DEFINITIONS);
+
+            assertThat(status("s")).isEqualTo("critical");
+            assertThat(state.checks().get("s").output()).contains("enable_script_checks is false");
+            awaitWakeUp().until(() -> "critical".equals(servers.status("n1", "s")));
+        }
+
         local.close();
-        local = new LocalFixture(dir, servers, clock, LocalFixture.config(flags), NO_DEFINITIONS);
-        assertThat(local.state.checks()).containsOnlyKeys("s", "t");
+        local = new LocalFixture(dir, servers, clock, enabled, NO_DEFINITIONS);
+        awaitWakeUp().until(() -> local.state.checks().get("s").isPassing());
 
         open(NO_DEFINITIONS);
-
-        assertThat(state.checks()).containsOnlyKeys("t");
-        assertThat(local.store.load().checks()).extracting(CheckDefinition::id).containsExactly("t");
+        state.removeCheck(ALLOW_ALL, "s");
+        assertThat(local.store.load().checks()).isEmpty();
     }
 
     @Test
