@@ -318,7 +318,8 @@ public final class ConfigRenderer {
         // reload. In a chroot, the old worker could not reach the peer's socket.
         return global.isJailed()
                 ? text
-                : StickTables.addLocalPeer(text, global.internalBind(StickTables.PEERS + ":"), isAtLeast("3.1"));
+                : global.withoutDefaultJail(
+                        StickTables.addLocalPeer(text, global.internalBind(StickTables.PEERS + ":"), isAtLeast("3.1")));
     }
 
     /** Returns the lines that replace a template directive. */

@@ -20,6 +20,12 @@ final class GlobalSection {
      */
     private static final int SOCKET_HASH_LENGTH = 13;
 
+    private static final Pattern INTERNAL_BIND =
+            Pattern.compile("bind \\S*registry-[\\w-]{%d} mode ".formatted(SOCKET_HASH_LENGTH));
+
+    private static final String VERSION_LINE =
+            "    set-var proc.cfgver int(" + Structure.placeholder(Structure.VERSION) + ")\n";
+
     private final HaproxyConfig haproxy;
     private final boolean hasOtherFiles;
 
@@ -70,7 +76,7 @@ final class GlobalSection {
         if (!isSet("server-state-file")) {
             stateFile(out, "server-state-file");
         }
-        out.addVerbatim("    set-var proc.cfgver int(" + Structure.placeholder(Structure.VERSION) + ")\n");
+        out.addVerbatim(VERSION_LINE);
         out.addAll(haproxy.generated().global());
     }
 
@@ -151,6 +157,17 @@ final class GlobalSection {
 
     private String socketDirectory() {
         return jail().orElse(String.valueOf(haproxy.installation().socket().getParent()));
+    }
+
+    /**
+     * Keeps the internal sockets of a rendered {@code text} within the workers' reach. Without a {@code chroot}
+     * directive, HAProxy 3.5 and later jail them in an empty directory. HAProxy evaluates the version itself, so that
+     * the file is already correct when HAProxy is upgraded.
+     */
+    String withoutDefaultJail(String text) {
+        return isSet("chroot") || !INTERNAL_BIND.matcher(text).find()
+                ? text
+                : text.replace(VERSION_LINE, ".if version_atleast(3.5)\n    chroot /\n.endif\n" + VERSION_LINE);
     }
 
     /** Returns whether the workers see only a part of the file system. */

@@ -548,6 +548,25 @@ class ConfigRendererTest {
     }
 
     @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    quiet        | mode: http                                           | 1
+                    quiet        | mode: tcp, backup: dc2                               | 1
+                    quiet        | mode: tcp, backend: [stick-table type ip size 1k]    | 1
+                    quiet        | mode: tcp                                            | 0
+                    chroot /     | mode: http                                           | 1
+                    chroot /jail | mode: http                                           | 0
+                    """)
+    void disablesDefaultJailOnlyForInternalSockets(String global, String settings, int lines) {
+        ControllerConfig config = ConfigReader.parse(
+                directory.resolve("in.yaml"),
+                "haproxy: {global: [%s]}\nservices: {web: {bind: ':80', %s}}".formatted(global, settings));
+
+        assertThat(Rendering.render(new ConfigRenderer(config), 1, Map.of()).lines())
+                .filteredOn("    chroot /"::equals)
+                .hasSize(lines);
+    }
+
+    @ParameterizedTest
     @ValueSource(strings = {"chroot /", "chroot \"/\""})
     void treatsRootDirectoryAsNoChroot(String line) {
         String text = "haproxy: {global: ['%s']}\nservices: {web: {backend: [stick-table type ip size 1k], backup: b}}";
@@ -556,7 +575,8 @@ class ConfigRendererTest {
 
         assertThat(Rendering.render(with, 1, Map.of()).replace(line, "quiet"))
                 .contains("peers " + StickTables.PEERS)
-                .isEqualTo(Rendering.render(without, 1, Map.of()));
+                .isEqualTo(Rendering.render(without, 1, Map.of())
+                        .replace(".if version_atleast(3.5)\n    chroot /\n.endif\n", ""));
     }
 
     @ParameterizedTest
