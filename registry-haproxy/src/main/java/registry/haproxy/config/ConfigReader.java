@@ -332,6 +332,28 @@ public final class ConfigReader {
         if (template != null) {
             checkTemplate(template, services.keySet());
         }
+        checkRateLimits(config);
+    }
+
+    /** A request to a backup opens a connection to HAProxy itself, which the global rate limits count as a client's. */
+    private void checkRateLimits(ControllerConfig config) {
+        boolean hasBackup = config.services().stream()
+                        .anyMatch(service -> service.failover().backup() != null)
+                || config.publish().stream().anyMatch(rule -> rule.settings().hasNonNull("backup"));
+        ConfigTemplate template = config.haproxy().generated().template();
+        if (hasBackup) {
+            rejectRateLimits("haproxy.global", config.haproxy().generated().global());
+            rejectRateLimits("haproxy.template", template == null ? List.of() : template.global());
+        }
+    }
+
+    private void rejectRateLimits(String path, List<String> globalLines) {
+        globalLines.stream()
+                .filter(line -> line.matches("\\s*max(conn|sess)rate\\s+(?!0\\b).*"))
+                .forEach(line -> document.addError(
+                        path,
+                        "%s cannot be combined with a backup, whose requests it would throttle; set \"rate-limit sessions\" in the frontends instead"
+                                .formatted(line.strip().split("\\s")[0])));
     }
 
     private void checkTemplate(ConfigTemplate template, Set<String> serviceKeys) {

@@ -56,6 +56,26 @@ class ConfigReaderTest {
         assertThat(db.selector().health()).isEqualTo(ControllerConfig.MinHealth.WARNING);
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+                    maxconnrate 100 | services: {web: {backup: dc2}}                               | true
+                    maxsessrate 100 | publish: [{tag: t, frontend: f, path: '/{name}', backup: dc2}] | true
+                    maxconnrate 0   | services: {web: {backup: dc2}}                               | false
+                    maxsslrate 100  | services: {web: {backup: dc2}}                               | false
+                    maxconnrate 100 | services: {web: {}}                                          | false
+                    """)
+    void rejectsGlobalRateLimitOnlyIfItWouldThrottleBackup(String line, String services, boolean isRejected) {
+        String text = "haproxy: {global: [%s]}\nfrontends: {f: {bind: ':80'}}\n%s".formatted(line, services);
+        if (isRejected) {
+            assertThatThrownBy(() -> ConfigReader.parse(YAML, text))
+                    .hasMessageContaining(
+                            "haproxy.global: " + line.split(" ")[0] + " cannot be combined with a backup");
+        } else {
+            assertThat(ConfigReader.parse(YAML, text).haproxy().generated().global())
+                    .contains(line);
+        }
+    }
+
     @Test
     void rejectsMultipleYamlDocuments() {
         assertThatThrownBy(() -> ConfigReader.parse(YAML, "services: {}\n---\nservices: {}\n"))
