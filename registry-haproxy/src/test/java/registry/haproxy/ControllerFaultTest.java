@@ -300,6 +300,36 @@ final class ControllerFaultTest extends ControllerFixture {
         }
     }
 
+    @Test
+    void firstConfigurationThatFailsToLoadRestoresUserFile() throws Exception {
+        String before = """
+                global
+                    stats socket %s level admin
+                frontend own
+                    bind 127.0.0.1:%d
+                """.formatted(directory.resolve("ha.sock"), frontend);
+        Files.writeString(directory.resolve("haproxy.cfg"), before);
+        Process haproxy = startHaproxy();
+        try {
+            processes();
+            ControllerConfig config;
+            try (var portInUse = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+                config = config("web: {bind: '127.0.0.1:%d'}".formatted(portInUse.getLocalPort()));
+                controller = new HaproxyController(config, false, Redirect.DISCARD);
+                controller.start();
+
+                await().until(() -> status().contains("could not load"));
+                assertThat(file()).isEqualTo(before);
+            }
+
+            controller.updateConfig(config);
+            await().until(() -> loadedVersion() > 0);
+        } finally {
+            haproxy.destroy();
+            haproxy.waitFor();
+        }
+    }
+
     private Process startHaproxy() throws IOException {
         return new ProcessBuilder(
                         RealHaproxy.binary(),

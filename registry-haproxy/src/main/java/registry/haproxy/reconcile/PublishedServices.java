@@ -130,11 +130,10 @@ public final class PublishedServices {
         // The matches that HAProxy runs are enough if no other match can have become visible.
         boolean isSufficient =
                 rules.equals(ruleNames(baseConfig)) && entryRoutes(next).equals(entryRoutes(baseConfig));
-        Set<Match> matches = new LinkedHashSet<>(listed);
-        matches.removeIf(match -> !rules.contains(match.rule()));
-        matches.addAll(matches(next, services == null ? Map.of() : services));
         synchronized (edited) {
-            edited.listed.addAll(matches);
+            edited.listed.addAll(listed);
+            edited.listed.removeIf(match -> !rules.contains(match.rule()));
+            edited.listed.addAll(matches(next, services == null ? Map.of() : services));
             edited.lastValid = lastValid;
             edited.serve(edited.validatedConfig());
         }

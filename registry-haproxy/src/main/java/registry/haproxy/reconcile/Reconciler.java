@@ -477,7 +477,7 @@ public final class Reconciler implements AutoCloseable {
         boolean needsOperator = obstacle == null && reload.isIdle() && !haproxy.isStarting();
         monitor.update(new PassResult(
                 configs.current(),
-                target != null && loaded != null && !loaded.hasSameSource(target) ? loaded : target,
+                target == null ? 0 : (loaded == null || loaded.hasSameSource(target) ? target : loaded).version(),
                 lastPlan == null ? List.of() : lastPlan.services(),
                 lastPlan == null ? null : lastPlan.seen().worker(),
                 lastPlan != null && lastPlan.isConverged() && !reload.isLoading() && problems.isEmpty(),

@@ -26,7 +26,6 @@ import registry.common.limit.DecodingMemory;
 import registry.common.task.Clock;
 import registry.common.task.QueryCursor;
 import registry.haproxy.catalog.CatalogWatches;
-import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.LogSanitizer;
 
 /** The watch on the catalog's list of services, from which {@link PublishedServices} are derived. */
@@ -114,8 +113,7 @@ public final class ServiceListWatch implements Runnable {
      */
     static Map<String, List<String>> listOnce(PublishedServices published, Duration timeout)
             throws IOException, InterruptedException {
-        ControllerConfig config = published.config();
-        for (RegistryClient client : CatalogWatches.clients(config)) {
+        for (RegistryClient client : CatalogWatches.clients(published.config())) {
             try (client) {
                 return oldestFirst(List.of(published), client, decode(client.get("/v1/catalog/services", timeout)));
             } catch (IOException | UncheckedIOException | ApiException e) {

@@ -4,14 +4,13 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredState.View;
 import registry.haproxy.render.ConfigRenderer;
-import registry.haproxy.render.Structure;
 import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.Worker;
 
 /**
  * The state of the {@code Reconciler} after a pass, for status reporting.
  *
- * @param target the structure that HAProxy should run, or null if no pass has succeeded
+ * @param desiredVersion the version that HAProxy should run, or 0 if no pass has succeeded
  * @param worker the worker at the start of the pass, or null if none responded
  * @param reloads the number of reloads since startup
  * @param isLoading whether a reload is in progress
@@ -20,7 +19,7 @@ import registry.haproxy.runtime.Worker;
  */
 public record PassResult(
         ConfigRenderer renderer,
-        @Nullable Structure target,
+        long desiredVersion,
         List<View> services,
         @Nullable Worker worker,
         boolean isInSync,

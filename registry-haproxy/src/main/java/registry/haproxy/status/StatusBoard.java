@@ -136,7 +136,7 @@ public final class StatusBoard {
             r.lastErrorAt = lastErrorAt;
             r.errors = errors;
             r.changes = pass.changes();
-            r.desiredVersion = pass.target() == null ? 0 : pass.target().version();
+            r.desiredVersion = pass.desiredVersion();
             r.loadedVersion = pass.worker() == null ? 0 : pass.worker().version();
             r.reloads = pass.reloads();
             r.lastReloadAt = pass.reloads() == previous.reloads() ? previous.lastReloadAt() : Instant.now();
