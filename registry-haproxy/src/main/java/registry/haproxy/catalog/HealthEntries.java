@@ -58,6 +58,14 @@ record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
         }
     }
 
+    /** Returns the entries whose checks are all passing or {@linkplain HealthCheck#isSilent silent}. */
+    HealthEntries passingOrSilent() {
+        List<Entry> selected = readable.stream()
+                .filter(entry -> entry.checks().stream().allMatch(check -> check.isPassing() || check.isSilent()))
+                .toList();
+        return new HealthEntries(selected, List.of());
+    }
+
     /**
      * Parses a response. Of each check, only the ID, the status and an output that
      * {@linkplain HealthCheck#marksMissingResult marks a missing result} are kept.

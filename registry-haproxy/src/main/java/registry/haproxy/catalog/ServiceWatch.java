@@ -198,7 +198,7 @@ final class ServiceWatch implements Runnable, AutoCloseable {
             // another datacenter is unreachable, and the local instances must still be drained or removed.
             RegistryClient.Response local = client.get(localPath, REQUEST_TIMEOUT);
             long localIndex = AnyDatacenter.index(indexOf(local), 0);
-            boolean isServed = classify(HealthEntries.parse(local.body()), resolver.addresses())
+            boolean isServed = classify(HealthEntries.parse(local.body()).passingOrSilent(), resolver.addresses())
                     .hasHealthy();
             if (hasFailed || isServed) {
                 apply(client, localPath, local, localIndex);

@@ -401,6 +401,22 @@ class ServiceWatchTest {
         await().until(() -> servedNames().equals(List.of("n/w")));
     }
 
+    @ParameterizedTest
+    @CsvSource({"a=warning, n/w", "a=silent+warning, n/w", "a=silent, n/a"})
+    void localInstanceWithWarningDoesNotPreventFailover(String local, String expected) throws Exception {
+        service = service("datacenter: any, health: warning");
+        var any =
+                new AtomicReference<>(new Reply(200, AnyDatacenter.index(5, 0), SilentInstanceTest.body("a=passing")));
+        ServiceWatch watch = newWatch(
+                agent(uri -> uri.contains("dc=any") ? any.get() : new Reply(200, 6, SilentInstanceTest.body(local))));
+        watch.queryOnce();
+
+        any.set(new Reply(200, AnyDatacenter.index(9, 1), instance("")));
+        watch.queryOnce();
+
+        assertThat(servedNames()).containsExactly(expected);
+    }
+
     private List<String> servedNames() {
         return desired.view(service).instances().stream()
                 .map(DesiredServer::name)
