@@ -271,7 +271,7 @@ class Choices:
         'nodes': ['Node == n1', 'Meta.version == 1', 'Meta is empty', 'Address matches "^10"', 'ID == ""'],
         'node': ['Service == "web%s"' % RUN, 'Tags contains v1', '"v1" in Tags', 'Port != 80', 'Weights.Passing == 3', 'Meta.version == 1', 'ID matches "1$"'],
         'service': ['ServicePort == 80', '"v1" in ServiceTags', 'ServiceMeta.version != 1', 'ServiceTags is empty', 'NodeMeta is not empty', 'not Node == n1'],
-        'checks': ['Status == passing', 'Status != passing and ServiceName != ""', 'CheckID == serfHealth', 'ServiceID == "web%s"' % RUN, 'Output is empty'],
+        'checks': ['Status == passing', 'Status != passing and ServiceName != ""', 'CheckID == serfHealth', 'ServiceID == "web%s"' % RUN, 'Notes is empty'],
         'health': ['Service.Port == 80', 'Checks.Status == passing', 'Checks.Status != passing', 'Service.Tags contains v1', 'Node.Meta is empty', 'Checks is empty'],
     }
     WRONG_FILTERS = ['Node ==', 'Unknown == 1', '', 'Port < 3', 'Node == "a" or', 'Port == x', '(Node == a', 'Status is empty']
