@@ -39,6 +39,9 @@ class RestartServiceTest {
 
     private String activeUnit = "registry";
 
+    /** The command that prints the unit's control group. The default hides the agents of other tests. */
+    private String controlGroup = "echo /empty";
+
     @BeforeEach
     void copyScript() throws IOException {
         Path defaults = Files.writeString(directory.resolve("default"), "");
@@ -65,11 +68,11 @@ class RestartServiceTest {
                 case "$*" in
                     'is-active --quiet %s.service') ;;
                     is-active*) exit 3 ;;
-                    *ControlGroup*) sed -n '$s/^[^:]*:[^:]*://p' /proc/self/cgroup ;;
+                    *ControlGroup*) %s ;;
                     show*) echo '%s' ;;
                     *) echo "$@" ;;
                 esac
-                """.formatted(activeUnit, status));
+                """.formatted(activeUnit, controlGroup, status));
         writeStub("deb-systemd-invoke", "exec systemctl \"$@\"\n");
         writeStub("registry", registry);
         String path = directory + ":" + System.getenv("PATH");
@@ -158,13 +161,15 @@ class RestartServiceTest {
                 .doesNotContain("restart");
     }
 
-    /** Runs the script while a shell with the argument "agent" runs, for which {@code validate} has this result. */
-    private Result runWithProcess(String executable, int exitCode, String output) throws Exception {
+    /** Runs the script while a shell with the argument "agent" runs, for which {@code validate} runs this code. */
+    private Result runWithProcess(String executable, String validate) throws Exception {
+        controlGroup = "sed -n '$s/^[^:]*:[^:]*://p' /proc/self/cgroup";
         Path shell = Files.copy(Path.of("/bin/sh"), directory.resolve(executable));
-        Process process = new ProcessBuilder(shell.toString(), "-c", "read -r _", "agent").start();
+        Process process = new ProcessBuilder(shell.toString(), "-c", "read -r _", "agent")
+                .directory(directory.toFile())
+                .start();
         try {
-            String registry = "[ \"$*\" != 'validate -quiet -pid %d' ] || { echo '%s' >&2; exit %d; }"
-                    .formatted(process.pid(), output, exitCode);
+            String registry = "[ \"$*\" != 'validate -quiet -pid %d' ] || { %s; }".formatted(process.pid(), validate);
             return run("3 servers, 8 services", registry);
         } finally {
             process.destroyForcibly().waitFor();
@@ -174,7 +179,7 @@ class RestartServiceTest {
     @ParameterizedTest
     @ValueSource(strings = {"Config validation failed: web.hcl is not UTF-8", ""})
     void leavesAgentRunningAfterAnyErrorOfValidate(String error) throws Exception {
-        Result result = runWithProcess(AGENT_MAPPING, 1, error);
+        Result result = runWithProcess(AGENT_MAPPING, "echo '%s' >&2; false".formatted(error));
         assertThat(result.out()).isEmpty();
         assertThat(result.err())
                 .contains("the old version is still running", "rejects its configuration", "registry: " + error)
@@ -183,13 +188,19 @@ class RestartServiceTest {
 
     @Test
     void restartsAgentWithValidConfiguration() throws Exception {
-        assertThat(runWithProcess(AGENT_MAPPING, 0, "a warning").all()).isEqualTo("restart registry.service\n");
+        assertThat(runWithProcess(AGENT_MAPPING, "echo a warning >&2").all()).isEqualTo("restart registry.service\n");
+    }
+
+    @Test
+    void restartsAgentWhoseTlsFilesHaveRelativePaths() throws Exception {
+        Files.createFile(directory.resolve("ca.pem"));
+
+        assertThat(runWithProcess(AGENT_MAPPING, "cat ca.pem").all()).isEqualTo("restart registry.service\n");
     }
 
     @Test
     void doesNotValidateArgumentsOfWrapperScript() throws Exception {
-        assertThat(runWithProcess("wrapper", 1, "data_dir cannot be empty").all())
-                .isEqualTo("restart registry.service\n");
+        assertThat(runWithProcess("wrapper", "false").all()).isEqualTo("restart registry.service\n");
     }
 
     @Test
