@@ -254,11 +254,12 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         Duration timeout = Collections.max(List.of(MIN_COMMAND_TIMEOUT, config.interval()));
         String variable = "SNAPSHOT_FILE=" + file.toAbsolutePath();
         List<String> args = List.of("env", variable, "/bin/sh", "-c", config.command());
+        // The first element is logged, and the command may contain secrets.
+        List<String> key = List.of("snapshot_agent.command", config.command());
         var output = new OutputTail(MAX_OUTPUT_BYTES);
         OptionalInt exit;
         try {
-            exit = Subprocesses.runWithBackgroundProcesses(
-                    List.of(config.command()), Subprocesses.inNewGroup(args), timeout, output);
+            exit = Subprocesses.runWithBackgroundProcesses(key, Subprocesses.inNewGroup(args), timeout, output);
         } catch (IOException e) {
             throw new CommandException(String.valueOf(e.getMessage()));
         }

@@ -92,8 +92,12 @@ class BackgroundProcessesTest {
 
     @Test
     void awaitedBackgroundProcessIsKilledAtTimeout() throws Exception {
-        assertThat(runWithBackground(hang + " >/dev/null 2>&1 &", Duration.ofMillis(300), new OutputTail(4096)))
-                .isEmpty();
+        try (var log = new CapturedLog(Subprocesses.class)) {
+            assertThat(runWithBackground(hang + " >/dev/null 2>&1 &", Duration.ofSeconds(1), new OutputTail(4096)))
+                    .isEmpty();
+
+            assertThat(log.messages()).singleElement().asString().contains("setsid");
+        }
 
         await().until(() -> running().isEmpty());
     }

@@ -98,7 +98,7 @@ public final class Subprocesses {
                     process,
                     pipeline.getLast().getInputStream(),
                     output,
-                    () -> process.waitFor(timeout) && awaitSession(process, deadlineNanos));
+                    () -> process.waitFor(timeout) && awaitOrKillSession(key, process, deadlineNanos));
         } finally {
             pipeline.getLast().destroyForcibly();
         }
@@ -197,8 +197,14 @@ public final class Subprocesses {
      * gone, because the JDK closes the pipe of a process that exits.
      */
     public static void killBackgroundProcesses(List<String> key, Process exited) throws InterruptedException {
-        if (awaitSession(exited, System.nanoTime() + BACKGROUND_EXIT_TIMEOUT.toNanos())) {
-            return;
+        awaitOrKillSession(key, exited, System.nanoTime() + BACKGROUND_EXIT_TIMEOUT.toNanos());
+    }
+
+    /** Returns false if background processes were still running at the deadline, and have been killed. */
+    private static boolean awaitOrKillSession(List<String> key, Process exited, long deadlineNanos)
+            throws InterruptedException {
+        if (awaitSession(exited, deadlineNanos)) {
+            return true;
         }
         var session = new ProcessSession(exited.pid());
         if (WARNED_COMMANDS.size() < MAX_WARNED_COMMANDS && WARNED_COMMANDS.add(key.hashCode())) {
@@ -214,6 +220,7 @@ public final class Subprocesses {
                     String.join(",", executables));
         }
         session.kill();
+        return false;
     }
 
     /** Waits until no process of an exited command's session is running. Returns false at the deadline. */
