@@ -54,6 +54,9 @@ final class PlainHaproxy implements AutoCloseable {
                     description version %d
                     maxconn %d
                     localpeer local
+                .if version_atleast(3.5)
+                    chroot /
+                .endif
                     stats socket %s/plain.sock level admin expose-fd listeners
                 %s
                 """.formatted(
