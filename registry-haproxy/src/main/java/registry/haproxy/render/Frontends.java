@@ -49,7 +49,7 @@ final class Frontends {
      */
     private static final List<String> MALFORMED_REQUESTS = List.of(
             "{ req.fhdr_cnt(host) gt 1 }",
-            "{ req.fhdr_cnt(host) eq 1 } !{ req.fhdr(host) -m reg -i '^([a-z0-9_-][a-z0-9._-]*|\\[[a-f0-9:.]+\\])?(:[0-9]*)?$' }",
+            "{ req.fhdr(host) -m len gt 0 } !{ req.fhdr(host) -m reg -i '^([a-z0-9_-][a-z0-9._-]*|\\[[a-f0-9:.]+\\])?(:[0-9]*)?$' }",
             PathSpellings.HAS_MALFORMED_TARGET,
             "!{ url_beg / } !{ url * } { req.fhdr_cnt(host) eq 0 }");
 
