@@ -19,7 +19,7 @@ import java.util.TreeSet;
  * A client for HAProxy's admin and master sockets that is independent of {@code registry-haproxy}. Commands return an
  * empty response if HAProxy is not running.
  */
-record HaproxySocket(Path worker, Path master) {
+public record HaproxySocket(Path worker, Path master) {
     private static final int RUNNING = 2;
     // The mask consists of HAProxy's admin state flags FMAINT, RMAINT, FDRAIN and IDRAIN. It omits
     // CMAINT, which marks a server as disabled in the configuration file. That flag stays set even
@@ -27,7 +27,7 @@ record HaproxySocket(Path worker, Path master) {
     private static final int NOT_SERVING_MASK = 0x01 | 0x20 | 0x08 | 0x10;
 
     /** One line of {@code show servers state}. */
-    record Server(String name, int port, int state, int admin) {
+    public record Server(String name, int port, int state, int admin) {
         /** Returns whether the server can receive new requests. */
         boolean isServing() {
             boolean isReserve = name.equals("srv0");
@@ -35,7 +35,7 @@ record HaproxySocket(Path worker, Path master) {
         }
     }
 
-    String execute(String command) {
+    public String execute(String command) {
         return execute(worker, command);
     }
 
@@ -50,7 +50,7 @@ record HaproxySocket(Path worker, Path master) {
         }
     }
 
-    List<Server> servers(String backend) {
+    public List<Server> servers(String backend) {
         List<Server> servers = new ArrayList<>();
         List<String> columns = List.of();
         for (String line : execute("show servers state " + backend).split("\n")) {
@@ -69,7 +69,7 @@ record HaproxySocket(Path worker, Path master) {
     }
 
     /** Returns the ports of the servers that can receive new requests. */
-    Set<Integer> servingPorts(String backend) {
+    public Set<Integer> servingPorts(String backend) {
         Set<Integer> ports = new TreeSet<>();
         servers(backend).stream().filter(Server::isServing).forEach(server -> ports.add(server.port()));
         return ports;
@@ -111,7 +111,7 @@ record HaproxySocket(Path worker, Path master) {
         return execute("get var proc.cfgver").replaceAll("(?s).*<(\\d+)>.*", "$1");
     }
 
-    long workerPid() {
+    public long workerPid() {
         for (String line : execute("show info").split("\n")) {
             if (line.startsWith("Pid: ")) {
                 return Long.parseLong(line.substring(5).strip());
@@ -121,7 +121,7 @@ record HaproxySocket(Path worker, Path master) {
     }
 
     /** Requests a reload through the master socket. The new worker may not be running yet when this method returns. */
-    void reload() {
+    public void reload() {
         execute(master, "reload");
     }
 }

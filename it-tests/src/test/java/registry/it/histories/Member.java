@@ -1,6 +1,8 @@
 package registry.it.histories;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
@@ -29,6 +31,9 @@ final class Member {
     int bootstrapExpect;
     Path dataDir;
     boolean isPaused;
+
+    /** The ACL token of the requests whose path has none, or an empty string. */
+    String token = "";
 
     /** The current run, or null while the agent is stopped. */
     volatile @Nullable Node run;
@@ -64,13 +69,28 @@ final class Member {
     Response send(String method, String path, byte[] body, Duration timeout) {
         Node node = run;
         try {
-            return node == null ? noResponse("stopped") : node.client().send(method, path, body, timeout);
+            return node == null ? noResponse("stopped") : node.client().send(method, withToken(path), body, timeout);
         } catch (IOException e) {
             return noResponse(e.toString());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IllegalStateException("interrupted while waiting for " + name, e);
         }
+    }
+
+    private String withToken(String path) {
+        return token.isEmpty() || path.contains("?token=")
+                ? path
+                : path + (path.contains("?") ? "&" : "?") + "token=" + token;
+    }
+
+    /** Sends {@code body} as JSON, asserts the status 200, and returns the parsed response. */
+    JsonNode call(String method, String path, Map<String, ?> body) {
+        Response response = send(method, path, body.isEmpty() ? new byte[0] : Json.write(body), WAIT_TIMEOUT);
+        assertThat(response.status())
+                .as("%s %s on %s: %s", method, path, name, response.text())
+                .isEqualTo(200);
+        return response.body().length == 0 ? MissingNode.getInstance() : Json.tree(response.body());
     }
 
     private static Response noResponse(String reason) {

@@ -17,12 +17,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient.Response;
 import registry.common.harness.CleanupReaper;
 import registry.common.os.DurableFiles;
+import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
 import registry.testsupport.Prerequisites;
@@ -54,6 +56,11 @@ final class OperatedCluster implements AutoCloseable {
         directory = Files.createTempDirectory("registry-history");
         CleanupReaper.deleteOnExit(directory);
         hosts = new Hosts(network, directory);
+    }
+
+    /** Returns a temporary directory, which {@link #close} deletes. */
+    Path directory() {
+        return directory;
     }
 
     /** See {@link Hosts#add}. */
@@ -109,6 +116,11 @@ final class OperatedCluster implements AutoCloseable {
 
     /** Starts a member that joins all other servers, without waiting for it. */
     void start(Member member) {
+        start(member, _ -> {});
+    }
+
+    /** Like {@link #start(Member)}, but first lets {@code configure} change the agent's settings. */
+    void start(Member member, Consumer<AgentProcess> configure) {
         note("start %s at %s, joining through %s", member, member.address, member.route);
         Node node = network.prepareGuest(member.name, member.address, config(member));
         List<String> seeds = servers().stream()
@@ -116,6 +128,7 @@ final class OperatedCluster implements AutoCloseable {
                 .map(server -> server.address)
                 .toList();
         hosts.configureJoin(node, member.route, seeds);
+        configure.accept(node.agent());
         runs.add(node);
         node.spawn();
         member.run = node;

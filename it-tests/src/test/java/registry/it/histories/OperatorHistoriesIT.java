@@ -1,27 +1,14 @@
 package registry.it.histories;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Collections;
 import java.util.List;
-import java.util.Queue;
 import java.util.SplittableRandom;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.IntPredicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.opentest4j.TestAbortedException;
-import registry.it.fixture.Soak;
 import registry.it.histories.Operator.Step;
 import registry.testsupport.RequiresPrograms;
 
@@ -33,34 +20,9 @@ import registry.testsupport.RequiresPrograms;
 @Tag("soak")
 @RequiresPrograms("haproxy")
 final class OperatorHistoriesIT {
-    private static final long FIRST_SEED = Long.getLong("registry.seed", 1);
-    private static final int CONCURRENT_HISTORIES = Integer.getInteger("registry.concurrentHistories", 3);
-
     @Test
     void healthyClusterKeepsItsPromisesAfterRandomHistory() throws Exception {
-        Integer count = Integer.getInteger("registry.histories");
-        IntPredicate shouldRun = count == null ? Soak.rounds() : number -> number < count;
-        var next = new AtomicInteger();
-        Queue<AssertionError> failures = new ConcurrentLinkedQueue<>();
-        Callable<Void> worker = () -> {
-            for (int number = next.getAndIncrement(); shouldRun.test(number); number = next.getAndIncrement()) {
-                try {
-                    run(FIRST_SEED + number);
-                } catch (AssertionError e) {
-                    failures.add(e);
-                }
-            }
-            return null;
-        };
-        try (ExecutorService workers = Executors.newFixedThreadPool(CONCURRENT_HISTORIES)) {
-            for (Future<Void> result : workers.invokeAll(Collections.nCopies(CONCURRENT_HISTORIES, worker))) {
-                if (result.state() == Future.State.FAILED && result.exceptionNow() instanceof TestAbortedException e) {
-                    throw e;
-                }
-                result.get();
-            }
-        }
-        assertThat(failures).isEmpty();
+        Histories.runAll(OperatorHistoriesIT::run);
     }
 
     private static void run(long seed) throws IOException {
@@ -102,10 +64,7 @@ final class OperatorHistoriesIT {
         List<Step> steps = Stream.generate(() -> choices.get(random.nextInt(choices.size())))
                 .limit(List.of(1, 1, 1, 1, 2, 2, 3).get(random.nextInt(7)))
                 .toList();
-        String names = System.getProperty("registry.steps");
-        return names == null
-                ? steps
-                : Stream.of(names.split(",")).map(Step::valueOf).toList();
+        return Histories.steps(Step.class, steps);
     }
 
     /** Runs the checks that cause no election first. */
