@@ -216,12 +216,16 @@ public record Plan(
     boolean isServed() {
         Worker worker = seen.worker();
         Structure running = reload.running();
+        Structure onDisk = reload.onDisk();
         return edit.phase() == EditState.Phase.ACCEPTED
                 && !hasEdit
                 && worker != null
                 && seen.written().layout() != null
+                && onDisk != null
+                && onDisk.version() == seen.written().version()
                 && reload.isSettled()
                 && running != null
+                && running.hasSameSource(target)
                 && running.hasSameText(target)
                 && changes().isEmpty()
                 && handovers().isEmpty()

@@ -147,6 +147,43 @@ class EditStateTest extends PlanSimulation {
     }
 
     @Test
+    void fileRestoredDuringLoadIsNotLiveWhileHaproxyRunsEdit() {
+        // HAProxy's configuration differs only in its slots, but the backend follows another selector.
+        read(parse("""
+                services:
+                  web: {bind: ":80", backend: [retries 0]}
+                  db: {bind: ":81", mode: tcp, single_writer: true}
+                  tagged: {tags: [b], slots: 64}
+                """));
+        runUntil(Phase.LOADING);
+
+        read(ACCEPTED);
+        runUntil(Phase.LIVE);
+
+        assertThat(runs(ACCEPTED)).isTrue();
+    }
+
+    @Test
+    void restoredFileIsNotLiveWhileManualReloadWouldLoadEdit() {
+        hasMaster = false;
+        submitWith(null);
+
+        read(ACCEPTED);
+        runUntil(Phase.LIVE);
+        load();
+        runForMinute();
+
+        assertThat(runs(ACCEPTED)).isTrue();
+    }
+
+    private void runUntil(Phase phase) {
+        for (int pass = 0; pass < 300 && edit.phase() != phase; pass++) {
+            pass(false);
+        }
+        assertThat(edit.phase()).isEqualTo(phase);
+    }
+
+    @Test
     void invalidFileWithdrawsPendingEdit() {
         hasMaster = false;
         submitWith(null);
