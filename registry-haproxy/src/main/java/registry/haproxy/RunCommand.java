@@ -54,7 +54,8 @@ final class RunCommand {
                     "failed to reload configuration, keeping the previous one: path={} errors:\n{}",
                     CommonFlags.configFile(flags),
                     e.getMessage());
-            controller.recordInvalidConfig(String.valueOf(e.getMessage()).replace("\n", "; "));
+            // A mistake that repeats in every service would make the report too large to publish.
+            controller.recordInvalidConfig(String.valueOf(e.getMessage()).split("\n", 2)[0]);
         }
     }
 

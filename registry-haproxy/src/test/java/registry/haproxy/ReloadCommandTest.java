@@ -42,9 +42,11 @@ final class ReloadCommandTest extends ControllerFixture {
                 assertThat(reload(text(web("backend: typo")))).startsWith("1 ").contains("typo", "reload again");
                 assertThat(status()).contains("the edit is not applied");
 
-                for (String invalid : List.of(text(web("balanse: first")), text(web("")) + "[")) {
+                for (String invalid : List.of(text(web("balanse: first\nslotz: 8")), text(web("")) + "[")) {
                     assertThat(reload(invalid)).startsWith("2 ");
-                    assertThat(status()).contains("the edit is not applied: " + directory.resolve("input.yaml"));
+                    assertThat(status())
+                            .contains("the edit is not applied: " + directory.resolve("input.yaml"))
+                            .doesNotContain("slotz");
                     assertThat(reload(text(web("service: shop")))).startsWith("0 ");
                     assertThat(status()).contains("\"problem\": null");
                 }
