@@ -75,6 +75,8 @@ final class PathRulesTest extends ControllerFixture {
         bind("base", "backend: ['http-request deny if { base_sub /admin/ }']", Rejects.BOTH);
         bind("variable", "frontend: ['http-request set-var(txn.p) path']", Rejects.BOTH);
         bind("rewrite", "frontend: ['http-request replace-path ^/v1(.*) \\1', '" + DENY + "']", Rejects.BOTH);
+        bind("comment", "frontend: ['acl a path_beg /admin/#why', http-request deny if a]", Rejects.BOTH);
+        bind("unset", "frontend: ['acl a path_beg /admin/ \"$UNSET\"', http-request deny if a]", Rejects.BOTH);
         bind("opted-out", "allow_ambiguous_paths: true, frontend: ['" + DENY + "']", Rejects.NONE);
         Files.writeString(
                 directory.resolve("template"),
@@ -103,6 +105,18 @@ final class PathRulesTest extends ControllerFixture {
         start(ConfigReader.parse(directory.resolve("in.yaml"), text));
 
         verifyEntrances();
+    }
+
+    @Test
+    void protectsRuleWithReservedCharacterBesideRuleOfAnotherKind() throws Exception {
+        route("mixed", "backend: ['http-request deny if { path_beg /@admin } || { url_sub secret }']", Rejects.BOTH);
+        Entrance entrance = entrances.getFirst();
+
+        start(config(services.toString()));
+
+        await().untilAsserted(
+                        () -> assertThat(isAccepted(entrance, "/%40other")).isTrue());
+        assertThat(isAccepted(entrance, "/%40admin")).isFalse();
     }
 
     private void bind(String key, String settings, Rejects rejects) {

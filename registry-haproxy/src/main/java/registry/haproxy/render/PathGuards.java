@@ -173,7 +173,12 @@ final class PathGuards {
         }
         List<String> rules =
                 new ArrayList<>(List.of(REJECT + HAS_MALFORMED_TARGET + scope, REJECT + HAS_PARENT_SEGMENT + scope));
-        rules.addAll(tests.hasOther() ? List.of(REJECT + IS_AMBIGUOUS + scope) : List.of(DETECT, normalize(NORMALIZE)));
+        if (tests.hasOther()) {
+            rules.add(REJECT + IS_AMBIGUOUS + scope);
+        }
+        if (!tests.plain().isEmpty()) {
+            rules.addAll(List.of(DETECT, normalize(NORMALIZE)));
+        }
         for (PathTests.Plain test : tests.plain()) {
             String sent = "{ " + test.original() + " }";
             String normal = "{ var(txn.path_normal)" + test.arguments() + " }";

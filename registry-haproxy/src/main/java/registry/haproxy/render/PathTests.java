@@ -20,11 +20,12 @@ record PathTests(List<Plain> plain, boolean hasOther) {
                     + "(?<arguments>([ ,\\]].*?)??)(?= }|$)");
 
     /**
-     * The arguments of a plain test. A pattern with an escape, or one from a file, may never match a decoded path. The
-     * number is limited because HAProxy accepts only 64 words in a line.
+     * The arguments of a plain test. A pattern with an escape, or one from a file, may never match a decoded path. A
+     * comment or an empty environment variable would cut off the generated line, in which HAProxy accepts only 64
+     * words.
      */
     private static final Pattern PLAIN_ARGUMENTS =
-            Pattern.compile("( -i)?(?<method> -m \\w+)?( -i)?( [^-% ][^% ]*){1,20}");
+            Pattern.compile("(?!.*(#|\\$[{\\w]))( -i)?(?<method> -m \\w+)?( -i)?( [^-% ][^% ]*){1,20}");
 
     private static final Predicate<String> REWRITES_PATH = Pattern.compile(
                     "http-request ((set|replace)-(path|pathq|uri)|normalize-uri|lua\\.\\S+)( .*)?")
@@ -42,20 +43,22 @@ record PathTests(List<Plain> plain, boolean hasOther) {
     static PathTests of(List<String> lines) {
         boolean isRewritten = lines.stream().anyMatch(REWRITES_PATH);
         List<Plain> plain = new ArrayList<>();
+        boolean hasOther = false;
         for (String line : lines) {
             Matcher test = TEST.matcher(line);
             while (test.find()) {
                 String fetch = test.group("fetch");
                 String arguments = test.group("arguments");
                 Matcher parsed = PLAIN_ARGUMENTS.matcher(arguments);
-                if (isRewritten || test.group("acl") == null || !fetch.matches("path(_.*)?") || !parsed.matches()) {
-                    return new PathTests(List.of(), true);
+                if (test.group("acl") == null || !fetch.matches("path(_.*)?") || !parsed.matches()) {
+                    hasOther = true;
+                    continue;
                 }
                 String method = " -m " + (fetch.equals("path") ? "str" : test.group("suffix"));
                 plain.add(new Plain(fetch + arguments, (parsed.group("method") == null ? method : "") + arguments));
             }
         }
-        return new PathTests(plain.stream().distinct().toList(), false);
+        return new PathTests(plain.stream().distinct().toList(), hasOther || (isRewritten && !plain.isEmpty()));
     }
 
     boolean isEmpty() {
