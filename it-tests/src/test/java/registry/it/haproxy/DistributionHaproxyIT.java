@@ -18,7 +18,7 @@ import registry.it.fixture.Sandbox;
 import registry.testsupport.RequiresPrograms;
 
 /** Tests the default paths and users in a sandbox, with an HAProxy that is started like that of Debian's unit. */
-@RequiresPrograms({"haproxy", "curl"})
+@RequiresPrograms({"haproxy", "curl", "setpriv"})
 class DistributionHaproxyIT {
     private static final String SETUP = """
             set -e
@@ -114,6 +114,16 @@ class DistributionHaproxyIT {
                     .as(haproxy)
                     .isEqualTo(haproxy.contains("other"));
         }
+    }
+
+    @Test
+    void supervisesHaproxyAsRootWithoutCapabilityToSwitchUser() throws Exception {
+        sh("chown root:root /run/haproxy; chmod 755 /run/haproxy");
+        configure("services: {web: {bind: ':8080'}}");
+
+        start("setpriv --bounding-set -setuid,-setgid --inh-caps -all " + controller("run -exec"));
+
+        awaitSite(8080);
     }
 
     private void configure(String yaml) throws IOException {

@@ -33,8 +33,12 @@ final class WorkerUser {
     /** A line with which a worker runs programs, opens files or sets socket options, and which may rely on root. */
     private static final Predicate<String> MAY_NEED_ROOT = Pattern.compile(
                     "^(?!bind |stats socket )(.* )?(external-check|lua-load\\S*|unix-bind|namespace|set-(\\w+-)?mark"
-                            + "|source \\S*[.:]\\S*|unix@\\S+|(server \\S+|addr|log) /(?!dev/log\\b)\\S+)( |$)")
+                            + "|usesrc|interface|source \\S+:(\\d{1,3}|10[0-2]\\d)(-\\d+)?|\\S*(unix|uxst|uxdg)@\\S+"
+                            + "|(server \\S+|addr|log) [\"']?/(?!dev/log\\b)\\S+)( |$)")
             .asPredicate();
+
+    /** The bits of {@code CAP_CHOWN}, {@code CAP_SETGID} and {@code CAP_SETUID}. */
+    private static final long REQUIRED_CAPABILITIES = 1 << 0 | 1 << 6 | 1 << 7;
 
     private WorkerUser() {}
 
@@ -123,11 +127,19 @@ final class WorkerUser {
                     return false;
                 }
             }
-            // With -exec, this process starts HAProxy.
-            return Files.getOwner(Path.of("/proc/self")).equals(root);
+            // With -exec, this process starts HAProxy. In a container, even root can lack the capabilities.
+            return Files.getOwner(Path.of("/proc/self")).equals(root) && hasCapabilities();
         } catch (IOException e) {
             // The user or the group does not exist.
             return false;
         }
+    }
+
+    private static boolean hasCapabilities() throws IOException {
+        return Files.readAllLines(Path.of("/proc/self/status")).stream()
+                .filter(line -> line.startsWith("CapEff:"))
+                .map(line -> Long.parseUnsignedLong(
+                        line.substring("CapEff:".length()).strip(), 16))
+                .anyMatch(bits -> (bits & REQUIRED_CAPABILITIES) == REQUIRED_CAPABILITIES);
     }
 }

@@ -15,10 +15,16 @@ class WorkerUserTest {
             true  | default-server namespace blue
             true  | server sorry /run/sorry.sock backup
             true  | server sorry unix@sorry.sock backup
+            true  | server sorry "/run/sorry.sock" backup
+            true  | log uxdg@/run/private.sock local0
+            true  | source 10.0.0.1:512-1023
+            true  | source 10.0.0.1 interface eth1
             true  | http-request set-mark 1
             true  | log /run/private.sock local0
             false | log /dev/log local0
             false | balance source
+            false | source 10.0.0.1
+            false | default-server source 10.0.0.1:20000-60000
             false | bind unix@/run/in.sock
             false | errorfile 503 /etc/haproxy/503.http
             false | retries 1 # no external-check here
