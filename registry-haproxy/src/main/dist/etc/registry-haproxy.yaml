@@ -28,6 +28,8 @@ haproxy:
   # Lines that are added verbatim to these sections. They override generated lines such as maxconn.
   global:
     - log /dev/log local0
+    - user haproxy
+    - group haproxy
   # defaults: ["timeout tunnel 1h"]
 
 # Shared frontends route requests to services by host and path. Changing a route does not reload HAProxy.

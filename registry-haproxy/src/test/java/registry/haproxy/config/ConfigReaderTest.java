@@ -20,7 +20,7 @@ class ConfigReaderTest {
     void acceptsExampleConfiguration() {
         ControllerConfig config = ConfigReader.read(Path.of("src/main/dist/etc/registry-haproxy.yaml"));
         assertThat(config.services()).hasSize(1);
-        assertThat(config.haproxy().generated().global()).contains("log /dev/log local0");
+        assertThat(config.haproxy().generated().global()).contains("user haproxy");
     }
 
     @Test
