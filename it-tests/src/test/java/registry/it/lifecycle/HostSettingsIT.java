@@ -89,6 +89,25 @@ final class HostSettingsIT {
     }
 
     @Test
+    void setupPrintsCommandForDirectoriesThatSystemdDoesNotCreate() {
+        try (Sandbox sandbox = openSandbox()) {
+            Launcher.Result result = sandbox.sh("""
+                    set -e
+                    rm -rf /etc/consul.d
+                    id registry >/dev/null || useradd --system --user-group --no-log-init registry
+                    setup='%s setup -server -acl -force'
+                    $setup >/tmp/default
+                    $setup -data-dir='/tmp/my data' >/tmp/custom
+                    grep 'install ' /tmp/custom | sh -e
+                    grep -c 'install ' /tmp/default || :
+                    stat -c '%%U %%a' '/tmp/my data' '/tmp/my data-snapshots'
+                    """.formatted(Launcher.registry()));
+
+            assertThat(result.out().lines()).as(result.all()).containsExactly("0", "registry 700", "registry 700");
+        }
+    }
+
+    @Test
     @RequiresPrograms({"curl", "jq", "openssl"})
     void checksInheritJavaOptionsAcceptLegacyTlsAndFollowDnsChanges() throws Exception {
         Sandbox sandbox = openSandbox();

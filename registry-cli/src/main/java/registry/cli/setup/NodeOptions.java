@@ -158,6 +158,10 @@ record NodeOptions(boolean isServer, List<String> servers, String datacenter, bo
         """.formatted(Math.max(1, servers.size()));
     }
 
+    static String snapshotDir(Path dataDir) {
+        return dataDir + "-snapshots";
+    }
+
     private static String snapshotSection(Path dataDir) {
         return """
 
@@ -174,7 +178,7 @@ record NodeOptions(boolean isServer, List<String> servers, String datacenter, bo
           # Copies each snapshot to another location.
           # command = "aws s3 cp $SNAPSHOT_FILE s3://backups/"
         }
-        """.formatted(quoted(dataDir + "-snapshots"));
+        """.formatted(quoted(snapshotDir(dataDir)));
     }
 
     private static String aclSection() {

@@ -16,6 +16,7 @@ import registry.cli.cluster.KeyringCommands;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
+import registry.common.os.ShellWords;
 
 /**
  * The {@code registry setup} command. It generates a configuration file, validates it with the agent's loader before
@@ -82,6 +83,9 @@ public final class SetupCommand {
         if (!overridden.isEmpty()) {
             terminal.printError("Warning: another file in %s overrides %s."
                     .formatted(file.directory(), String.join(", ", overridden)));
+        }
+        if (isForSystemd(file) && !dataDir.equals(DEFAULT_DATA_DIR)) {
+            printDirectoryStep(terminal, dataDir, options.isServer());
         }
         printStep(terminal, "Start the agent:", startCommand(file));
         // A key that was passed in is never printed, so that it stays out of automation logs.
@@ -207,6 +211,15 @@ public final class SetupCommand {
                 ? "systemctl enable --now registry"
                 : "registry agent -config-dir="
                         + file.directory().toAbsolutePath().normalize();
+    }
+
+    /** systemd creates only the default directories, and the unit's user can rarely create others. */
+    private static void printDirectoryStep(Terminal terminal, Path dataDir, boolean isServer) {
+        String command = "install -d -m 700 -o registry -g registry " + ShellWords.quote(dataDir.toString());
+        printStep(
+                terminal,
+                "Create the agent's directories:",
+                isServer ? command + " " + ShellWords.quote(NodeOptions.snapshotDir(dataDir)) : command);
     }
 
     private static void printJoinSteps(
