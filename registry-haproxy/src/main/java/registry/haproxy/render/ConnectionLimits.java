@@ -16,9 +16,11 @@ import registry.haproxy.config.ConfigTemplate;
  * the frontends can prevent that, so the configuration is adjusted as follows:
  *
  * <ol>
- *   <li>A frontend without a {@code maxconn} gets the configured global one, which is also HAProxy's default.
- *   <li>The frontend of each backup gets the sum of these limits.
+ *   <li>A frontend without a {@code maxconn} gets the configured global one, which is also HAProxy's default. A
+ *       frontend in another file can only inherit it from a {@code defaults} section.
  *   <li>The global limit is raised until every client can cross the longest chain of links.
+ *   <li>The connections that clients and probes cannot use are divided among the links of that chain. The number of
+ *       clients would be too low a limit, because an HTTP/2 client needs a connection for each of its requests.
  * </ol>
  */
 final class ConnectionLimits {
@@ -31,6 +33,8 @@ final class ConnectionLimits {
     private static final Pattern NUMERIC_LIMIT = Pattern.compile("maxconn [1-9]\\d{0,8}");
     private static final Pattern GLOBAL_LIMIT = Pattern.compile("(?m)^([ \\t]*)maxconn\\s.*");
     private static final Pattern STRICT_LIMITS = Pattern.compile("(?m)^[ \\t]*(no[ \\t]+)?strict-limits\\b.*\\n");
+    private static final Pattern DEFAULTS_WITHOUT_PARENT =
+            Pattern.compile("\\s*defaults(?=\\s)(?![^#\\n]*[ \\t]from\\s)");
 
     private ConnectionLimits() {}
 
@@ -61,15 +65,20 @@ final class ConnectionLimits {
                 .summaryStatistics();
         long clients = Math.min(limits.getSum(), Math.max(0, limits.getMax()) + MAX_FURTHER_CLIENTS);
         long needed = clients * (1 + links.longestChain()) + links.count();
+        long perLink = (Math.max(needed, configured) - clients - links.count()) / links.longestChain();
 
         return ConfigTemplate.editSections(text, (header, section) -> {
             String name = header.replaceFirst("^(frontend|listen) ", "");
             if (header.equals("global")) {
                 return needed > configured ? withGlobalLimit(section, needed) : section;
+            } else if (!otherFiles.isEmpty()
+                    && DEFAULTS_WITHOUT_PARENT.matcher(section).lookingAt()) {
+                // The user's own limit follows this line, and overrides it.
+                return withLimit(section, configured);
             } else if (name.equals(header)) {
                 return section;
             } else if (BackupLinks.isInternalFrontend(name)) {
-                return withLimit(section, clients);
+                return withLimit(section, perLink);
             }
             return ownLimit(frontends.getOrDefault(name, "")).isEmpty() ? withLimit(section, configured) : section;
         });

@@ -263,7 +263,7 @@ class ConfigRendererTest {
     @CsvSource(delimiter = '|', textBlock = """
                     maxconn 100      | ''          | ''            | 401    | 100   | 200
                     maxconn 100      | maxconn 30  | ''            | 121    | 30    | 60
-                    maxconn 100      | maxconn 30  | maxconn 10    | 100    | 10    | 40
+                    maxconn 100      | maxconn 30  | maxconn 10    | 100    | 10    | 59
                     maxconn 100 # c  | ''          | maxconn 900   | 2001   | 900   | 1000
                     maxconn 90000    | ''          | ''            | 311073 | 90000 | 155536
                     maxconn "${N-9}" | ''          | ''            |        |       |
@@ -298,6 +298,30 @@ class ConfigRendererTest {
         assertThat(limit(frontends.get("spare:standby"))).isEqualTo(link);
         boolean isRaised = !text.contains("global\n    " + global);
         assertThat(text).containsOnlyOnce("strict-limits").contains(isRaised ? "no strict-limits" : "  strict-limits");
+        assertThat(Rendering.validate(config, text)).as(text).isNull();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"defaults, '', 100", "defaults, maxconn 30, 30", "defaults b, '', 100", "defaults b from a, '', 50"})
+    void limitsFrontendOfLaterFileThroughDefaults(String header, String line, int expected) throws IOException {
+        String later = "frontend www\n    bind :10088\n    default_backend web\n";
+        Files.writeString(directory.resolve("later.cfg"), later);
+        Files.writeString(directory.resolve("t"), """
+                defaults a
+                    maxconn 50
+                %s
+                    %s
+                    @defaults
+                """.formatted(header, line));
+        ControllerConfig config = ConfigReader.parse(directory.resolve("in.yaml"), """
+                haproxy: {config: haproxy.cfg, files: [haproxy.cfg, later.cfg], template: t, max_connections: 100}
+                services: {web: {backup: spare}, spare: {}}
+                """);
+
+        String text = Rendering.render(new ConfigRenderer(config), 1, Map.of());
+
+        assertThat(limit(ConfigTemplate.frontendSettings(text + later).get("www")))
+                .isEqualTo(expected);
         assertThat(Rendering.validate(config, text)).as(text).isNull();
     }
 
