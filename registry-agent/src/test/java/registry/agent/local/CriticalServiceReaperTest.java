@@ -63,6 +63,26 @@ class CriticalServiceReaperTest {
     }
 
     @Test
+    void scriptCheckThatMayNotRunKeepsItsService(@TempDir Path dir) throws Exception {
+        var enabled = LocalFixture.config(LocalFixture.flags().put("enable_script_checks", true));
+        var script = Checks.check("script", json -> {
+            json.putPOJO("Interval", MINUTE).putPOJO("DeregisterCriticalServiceAfter", PERIOD);
+            json.putArray("Args").add("true");
+        });
+        local.close();
+        local = new LocalFixture(dir, servers, clock, enabled, NO_DEFINITIONS);
+        register(service("web", "web", script));
+        local.close();
+        local = LocalFixture.open(dir, servers, clock, NO_DEFINITIONS);
+        register(service("other", "other", BEAT));
+
+        clock.advance(TTL.plus(PERIOD).plus(MINUTE));
+
+        assertThat(local.state.checks().get("script").isCritical()).isTrue();
+        assertThat(local.state.services()).containsOnlyKeys("web");
+    }
+
+    @Test
     void registrationKeepsThePeriodOfChecksThatItDoesNotList() {
         register(WEB);
         clock.advance(TTL.plus(PERIOD).minus(MINUTE));
