@@ -27,6 +27,7 @@ final class GeneratedFrontendTest extends ControllerFixture {
             "x-forwarded-prefix: /a",
             "x_forwarded_for: 192.0.2.1",
             "x-real-ip: 192.0.2.1",
+            "x.real.ip: 192.0.2.1",
             "forwarded: for=192.0.2.1");
 
     /** A header that only resembles those, and that any client may send. */

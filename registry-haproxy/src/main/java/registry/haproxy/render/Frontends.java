@@ -39,8 +39,9 @@ final class Frontends {
     private static final String IS_FORWARDED = "{ so_name forwarded }";
     private static final String TRUSTED = "registry-trusted";
 
-    /** The headers in which a proxy describes the client. CGI and WSGI applications read an underscore as a hyphen. */
-    private static final String FORWARDING_HEADERS = "'^(forwarded$|x[-_]real[-_]ip$|x[-_]forwarded[-_])'";
+    /** The headers in which a proxy describes the client. CGI and PHP can read any punctuation as a hyphen. */
+    private static final String FORWARDING_HEADERS =
+            "'^(forwarded$|x[^a-z0-9]real[^a-z0-9]ip$|x[^a-z0-9]forwarded[^a-z0-9])'";
 
     /**
      * The conditions under which a request is rejected instead of routed. The map key is the host followed by the path,
