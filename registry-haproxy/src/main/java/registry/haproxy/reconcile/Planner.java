@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredServer;
@@ -183,14 +184,14 @@ final class Planner {
         var weights = weigh(service, view.instances(), slots);
         Worker worker = seen.lastKnown();
         if (!view.isKnown()) {
-            list(key, inService(slots), List.of());
+            listings.put(key, new Listing(inService(slots), List.of()));
         } else if (worker == null || slots.isEmpty()) {
             // HAProxy does not have the backend yet, so only the file lists its servers.
-            list(key, Map.of(), weights.served());
+            listings.put(key, new Listing(Map.of(), weights.served()));
         } else {
             SlotPlan plan = planSlots(view, backend, worker, weights.served());
             slotPlans.add(plan);
-            listServers(plan);
+            listings.put(key, plannedListing(plan));
             planReserve(service, backend, worker, weights.withheld());
             makeRoomForUnplaced(plan, backend, slots);
         }
@@ -203,7 +204,7 @@ final class Planner {
         List<Slot> usable = backend.reusesSlots() ? slots : SlotPlan.withoutRetired(slots, instances, isConnected);
         Admission admission = backend.check().admission();
         var pool = new SlotPlan.Pool(usable, isConnected, history, maxKept(backend, slots.size()), view.barred());
-        return SlotPlan.of(view.service(), admission, instances, view.expired(), pool);
+        return new SlotPlanner(view.service(), admission, view.expired(), pool).plan(instances);
     }
 
     /**
@@ -224,26 +225,20 @@ final class Planner {
         Admission admission = backend.check().admission();
         Admission checked = admission == Admission.IMMEDIATE ? admission : Admission.AFTER_CHECK;
         var pool = new SlotPlan.Pool(reserve, worker.connected()::contains, history, 0, Set.of());
-        reservePlans.add(SlotPlan.of(service, checked, standIn, Set.of(), pool));
+        reservePlans.add(new SlotPlanner(service, checked, Set.of(), pool).plan(standIn));
     }
 
     /**
-     * Lists the servers of a plan in the file. A new writer is left out. Otherwise, a reload could put it into service
-     * before {@link WriterHandover} has closed the connections to the old one.
+     * Returns the servers of a plan for the file. A new writer is left out. Otherwise, a reload could put it into
+     * service before {@link WriterHandover} has closed the connections to the old one.
      */
-    private void listServers(SlotPlan plan) {
+    private Listing plannedListing(SlotPlan plan) {
         boolean hasNewWriter = WriterHandover.isPending(plan)
                 || (plan.service().balancing().singleWriter()
                         && !plan.unplaced().isEmpty());
-        if (hasNewWriter && seen.worker() != null) {
-            list(plan.service().key(), Map.of(), List.of());
-        } else {
-            list(plan.service().key(), plan.placed(), plan.unplaced());
-        }
-    }
-
-    private void list(String key, Map<Integer, DesiredServer> placed, List<DesiredServer> others) {
-        listings.put(key, new Listing(placed, others));
+        return hasNewWriter && seen.worker() != null
+                ? new Listing(Map.of(), List.of())
+                : new Listing(plan.placed(), plan.unplaced());
     }
 
     /** Returns the servers of the file, in which the unplaced instances have slots too. */
@@ -333,10 +328,8 @@ final class Planner {
     }
 
     private static Map<Integer, DesiredServer> inService(List<Slot> slots) {
-        Map<Integer, DesiredServer> servers = new TreeMap<>();
-        slots.stream()
+        return slots.stream()
                 .filter(slot -> slot.isInService() && !slot.isUnused())
-                .forEach(slot -> servers.put(slot.id(), slot.toDesiredServer()));
-        return servers;
+                .collect(Collectors.toMap(Slot::id, Slot::toDesiredServer));
     }
 }

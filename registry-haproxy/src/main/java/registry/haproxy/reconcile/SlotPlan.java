@@ -10,7 +10,6 @@ import java.util.stream.Stream;
 import registry.haproxy.catalog.DesiredServer;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
-import registry.haproxy.render.CheckPolicy.Admission;
 import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.SlotChange;
 
@@ -84,20 +83,5 @@ public record SlotPlan(
                         SlotPlan::removals, SlotPlan::additions, SlotPlan::cleanups)
                 .flatMap(part -> plans.stream().map(part).flatMap(List::stream))
                 .toList();
-    }
-
-    /**
-     * Computes the plan for one backend, as {@link SlotPlanner} describes.
-     *
-     * @param instances the desired instances, with distinct endpoints
-     * @param expired the instances whose drain time has passed; their connections are closed
-     */
-    static SlotPlan of(
-            ServiceConfig service,
-            Admission admission,
-            List<DesiredServer> instances,
-            Set<Endpoint> expired,
-            Pool pool) {
-        return new SlotPlanner(service, admission, expired, pool).plan(instances);
     }
 }

@@ -59,7 +59,7 @@ final class SlotPlanner {
     private final List<DesiredServer> unplaced = new ArrayList<>();
     private final Set<Slot> admitted = new HashSet<>();
 
-    /** Creates a planner. {@link SlotPlan#of} describes the parameters. */
+    /** Creates a planner. The connections of the {@code expired} instances, which have drained, are closed. */
     SlotPlanner(ServiceConfig service, Admission admission, Set<Endpoint> expired, SlotPlan.Pool pool) {
         this.service = service;
         this.admission = admission;
@@ -67,6 +67,7 @@ final class SlotPlanner {
         this.pool = pool;
     }
 
+    /** Computes the plan for the desired instances, which must have distinct endpoints. */
     SlotPlan plan(List<DesiredServer> instances) {
         instances.forEach(instance -> desired.put(instance.endpoint(), instance));
         findExistingSlots();

@@ -4,11 +4,10 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.regex.MatchResult;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import registry.haproxy.reload.OldWorkers;
 import registry.haproxy.runtime.MasterCli;
 import registry.haproxy.runtime.RuntimeApi.Session;
 import registry.haproxy.runtime.Slot;
@@ -29,10 +28,6 @@ import registry.haproxy.runtime.SlotChange;
  * <p>Each step is derived from HAProxy's state, so a handover continues after a restart.
  */
 final class WriterHandover {
-    /** A row of {@code show sess}. */
-    private static final Pattern STREAM = Pattern.compile(
-            "(?m)^(?<id>0x[0-9a-f]+): .* fe=(?<frontend>\\S+) be=(?<backend>\\S+) srv=(?<server>\\S+) ");
-
     private WriterHandover() {}
 
     /** Returns whether the plan has a new writer to put into service. */
@@ -52,6 +47,7 @@ final class WriterHandover {
      * connections left to close, the result includes the changes that enable its new writer. Call this method after the
      * configuration file has been written.
      *
+     * @param plans the plans that are {@linkplain #isPending pending}
      * @param current a session with the worker for which the plans were computed
      * @param master the master CLI, or null if there is no master socket. If null, connections in old workers stay
      *     open.
@@ -61,11 +57,9 @@ final class WriterHandover {
             throws IOException {
         List<SlotChange> changes = new ArrayList<>();
         for (SlotPlan plan : plans) {
-            if (isPending(plan)) {
-                boolean oldWorkersAreDone = master == null || closeInOldWorkers(plan.service(), current, master);
-                if (oldWorkersAreDone && plan.removals().isEmpty()) {
-                    changes.addAll(plan.additions());
-                }
+            boolean oldWorkersAreDone = master == null || closeInOldWorkers(plan.service(), current, master);
+            if (oldWorkersAreDone && plan.removals().isEmpty()) {
+                changes.addAll(plan.additions());
             }
         }
         return changes;
@@ -79,37 +73,24 @@ final class WriterHandover {
             throws IOException {
         MasterCli.Processes processes = master.processes();
         long currentPid = current.info("Pid");
-        List<String> closed = new ArrayList<>();
-        master.forEachWorker(processes.oldExcept(currentPid), (_, worker) -> {
-            for (String stream : streams(worker, service)) {
-                worker.send("shutdown session " + stream);
-                closed.add(stream);
-            }
-        });
-        return closed.isEmpty() && !processes.isReplacing(currentPid);
+        List<Boolean> closed = new ArrayList<>();
+        master.forEachWorker(processes.oldExcept(currentPid), (_, worker) -> closed.add(closeStreams(worker, service)));
+        return !closed.contains(true) && !processes.isReplacing(currentPid);
     }
 
-    /**
-     * Returns the IDs of the service's streams that are assigned to one of the backend's servers or have no server yet.
-     */
-    private static List<String> streams(Session worker, ServiceConfig service) throws IOException {
+    /** Closes the service's streams that have one of its servers or none yet, and returns whether there were any. */
+    private static boolean closeStreams(Session worker, ServiceConfig service) throws IOException {
         String backend = service.key();
         // Send "show servers state" first, because Slot.parse throws an exception if the reply is
         // an error. An error reply to "show sess" would be mistaken for an empty list of streams.
         Set<String> servers = Slot.parse(worker.send("show servers state")).getOrDefault(backend, List.of()).stream()
                 .map(Slot::name)
                 .collect(Collectors.toSet());
-        List<String> streams = new ArrayList<>();
-        for (MatchResult row :
-                STREAM.matcher(worker.send("show sess")).results().toList()) {
+        return OldWorkers.closeSessions(worker, row -> {
+            String server = row.group("server");
             boolean isOfService = row.group("backend").equals(backend)
                     || row.group("frontend").equals(service.frontendName());
-            if (isOfService
-                    && (servers.contains(row.group("server"))
-                            || row.group("server").equals("<none>"))) {
-                streams.add(row.group("id"));
-            }
-        }
-        return streams;
+            return isOfService && (servers.contains(server) || server.equals("<none>"));
+        });
     }
 }

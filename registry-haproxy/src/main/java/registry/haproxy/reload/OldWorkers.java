@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -39,9 +40,9 @@ import registry.haproxy.runtime.Worker;
 public final class OldWorkers {
     private static final Logger log = LoggerFactory.getLogger(OldWorkers.class);
 
-    /** A row of {@code show sess} whose session has been assigned a server. */
-    private static final Pattern SESSION =
-            Pattern.compile("(?m)^(?<id>0x[0-9a-f]+): .* be=(?<backend>\\S+) srv=(?<server>[^<\\s]\\S*) ");
+    /** A row of {@code show sess}. */
+    private static final Pattern SESSION = Pattern.compile(
+            "(?m)^(?<id>0x[0-9a-f]+): .* fe=(?<frontend>\\S+) be=(?<backend>\\S+) srv=(?<server>\\S+) ");
 
     private record Server(String backend, Endpoint endpoint) {}
 
@@ -180,11 +181,16 @@ public final class OldWorkers {
             return;
         }
         log.info("closing connections in old worker: pid={} servers={}", pid, names);
-        for (MatchResult session :
-                SESSION.matcher(worker.send("show sess")).results().toList()) {
-            if (names.contains(session.group("backend") + "/" + session.group("server"))) {
-                worker.send("shutdown session " + session.group("id"));
-            }
+        closeSessions(worker, row -> names.contains(row.group("backend") + "/" + row.group("server")));
+    }
+
+    /** Closes the sessions whose {@link #SESSION} rows meet a condition, and returns whether there were any. */
+    public static boolean closeSessions(Session worker, Predicate<MatchResult> condition) throws IOException {
+        String sessions = worker.send("show sess");
+        var rows = SESSION.matcher(sessions).results().filter(condition).toList();
+        for (MatchResult row : rows) {
+            worker.send("shutdown session " + row.group("id"));
         }
+        return !rows.isEmpty();
     }
 }

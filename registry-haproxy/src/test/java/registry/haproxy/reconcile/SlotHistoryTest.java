@@ -74,7 +74,8 @@ class SlotHistoryTest {
         var service = ConfigReader.parse(Path.of("/in.yaml"), "services: {web: {}}")
                 .services()
                 .getFirst();
-        history.recordAdmissions(SlotPlan.of(service, Admission.IMMEDIATE, List.of(instance(2)), Set.of(), pool));
+        history.recordAdmissions(
+                new SlotPlanner(service, Admission.IMMEDIATE, Set.of(), pool).plan(List.of(instance(2))));
         assertThat(observeDown(BAD_STATUS)).isEqualTo(Health.FAILED);
     }
 

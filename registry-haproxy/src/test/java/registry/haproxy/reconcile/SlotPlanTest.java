@@ -56,13 +56,13 @@ class SlotPlanTest {
     }
 
     private static SlotPlan plan(List<DesiredServer> instances, List<Slot> slots, String... connected) {
-        return SlotPlan.of(
-                SLOTS,
-                Admission.IMMEDIATE,
-                instances,
-                Set.of(endpoint(200)),
-                new SlotPlan.Pool(
-                        slots, slot -> Set.of(connected).contains(slot.name()), new SlotHistory(), 0, Set.of()));
+        return new SlotPlanner(
+                        SLOTS,
+                        Admission.IMMEDIATE,
+                        Set.of(endpoint(200)),
+                        new SlotPlan.Pool(
+                                slots, slot -> Set.of(connected).contains(slot.name()), new SlotHistory(), 0, Set.of()))
+                .plan(instances);
     }
 
     private static SlotPlan.Pool pool(Slot... slots) {
@@ -195,8 +195,9 @@ class SlotPlanTest {
     @ParameterizedTest
     @CsvSource({"'', true", "on_empty: drop, false", "single_writer: true, false"})
     void keepsSomeOldServersWhileNoSuccessorHasSlot(String settings, boolean keeps) {
-        SlotPlan plan = SlotPlan.of(
-                service(settings), Admission.IMMEDIATE, List.of(instance(3)), Set.of(), pool(ready(1, 1), ready(2, 2)));
+        SlotPlan plan = new SlotPlanner(
+                        service(settings), Admission.IMMEDIATE, Set.of(), pool(ready(1, 1), ready(2, 2)))
+                .plan(List.of(instance(3)));
         assertThat(commands(plan.removals())).contains("set server web/srv2 state maint");
         assertThat(commands(plan.removals()).contains("set server web/srv1 state maint"))
                 .isNotEqualTo(keeps);
@@ -207,14 +208,14 @@ class SlotPlanTest {
     void doesNotKeepCriticalServerWhileSuccessorAwaitsItsCheck() {
         var pool = new SlotPlan.Pool(
                 List.of(ready(1, 1), unused(2)), _ -> false, new SlotHistory(), 1, Set.of(endpoint(1)));
-        SlotPlan plan = SlotPlan.of(SLOTS, Admission.AFTER_CHECK, List.of(instance(2)), Set.of(), pool);
+        SlotPlan plan = new SlotPlanner(SLOTS, Admission.AFTER_CHECK, Set.of(), pool).plan(List.of(instance(2)));
         assertThat(commands(changes(plan))).contains("set server web/srv1 state maint");
     }
 
     @Test
     void doesNotKeepServerWhoseWeightBecomesZero() {
         List<DesiredServer> instances = List.of(new DesiredServer(endpoint(1), 0, false, "n1/w1"), instance(2));
-        SlotPlan plan = SlotPlan.of(SLOTS, Admission.IMMEDIATE, instances, Set.of(), pool(ready(1, 1)));
+        SlotPlan plan = new SlotPlanner(SLOTS, Admission.IMMEDIATE, Set.of(), pool(ready(1, 1))).plan(instances);
         assertThat(commands(changes(plan))).containsExactly("set server web/srv1 weight 0");
     }
 
@@ -222,12 +223,12 @@ class SlotPlanTest {
     @CsvSource({"keep, 0, false", "keep, 17, true", "drop, 0, true"})
     void keepsLastServerUntilItsReplacementHasBeenChecked(String onEmpty, int checkStatus, boolean isRemoved) {
         var replacement = new Slot(3, 2, "srv2", endpoint(2), 4, 0, 1, 1, checkStatus, false, 0);
-        SlotPlan plan = SlotPlan.of(
-                service("on_empty: " + onEmpty),
-                Admission.AFTER_CHECK,
-                List.of(instance(2)),
-                Set.of(),
-                pool(ready(1, 1), replacement));
+        SlotPlan plan = new SlotPlanner(
+                        service("on_empty: " + onEmpty),
+                        Admission.AFTER_CHECK,
+                        Set.of(),
+                        pool(ready(1, 1), replacement))
+                .plan(List.of(instance(2)));
         assertThat(commands(changes(plan)))
                 .isEqualTo(isRemoved ? List.of("set server web/srv1 state maint") : List.of());
     }
