@@ -50,7 +50,11 @@ final class ReloadCommand {
     private static void reportInvalid(Path file) throws InterruptedException {
         try {
             Matcher setting = DATA_DIR.matcher(TextFiles.read(file));
-            reload(file.resolveSibling(setting.find() ? setting.group(1) : "/var/lib/registry-haproxy"), null);
+            Path dataDir = file.resolveSibling(setting.find() ? setting.group(1) : "/var/lib/registry-haproxy");
+            EditVerdict last = EditVerdict.read(dataDir);
+            if (last != null && HaproxyController.isController(last.pid(), dataDir)) {
+                reload(dataDir, null);
+            }
         } catch (IOException | InvalidPathException e) {
             // The error in the file is the one to print.
         }

@@ -2,7 +2,12 @@ package registry.haproxy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.awaitWakeUp;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.net.InetAddress;
@@ -13,12 +18,17 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.LoggerFactory;
 import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.StoredJson;
+import registry.haproxy.reconcile.Reconciler;
 import registry.haproxy.status.EditVerdict;
 
 /** Tests the {@code reload} command, and the verdicts for which it waits. */
@@ -125,6 +135,66 @@ final class ReloadCommandTest extends ControllerFixture {
                 assertThat(httpGet(frontend, "x", "/")).endsWith(color);
             }
             assertThat(submit(config(web(split.formatted("red")))).live()).isTrue();
+        }
+    }
+
+    @Test
+    void doesNotWaitForServerThatIsDownThroughTrack() throws Exception {
+        registry.put("web", "w1", "127.0.0.1", RealHaproxy.freePort());
+        registry.put("shop", "s1", "127.0.0.1", RealHaproxy.freePort());
+        ControllerConfig config = config(web("") + "shop: {check: {type: none}, server_options: track web/srv1}");
+        start(config);
+        assertThat(awaitVerdict(0).live()).isTrue();
+        await().until(() -> RealHaproxy.send(directory.resolve("ha.sock"), "show servers state shop")
+                .orElse("")
+                .contains(" srv1 127.0.0.1 0 "));
+
+        assertThat(submit(config).live()).isTrue();
+    }
+
+    /** A controller that is killed before the request must try the edit at its next start. */
+    @Test
+    void editCountsAsTriedOnlyAfterReloadIsRequested() throws Exception {
+        start(web(""));
+        assertThat(awaitVerdict(0).live()).isTrue();
+        Path tried = directory.resolve("data/tried-edit.json");
+        // The logger is shared with concurrent tests, whose versions differ.
+        Map<String, Boolean> wasTriedByMessage = new ConcurrentHashMap<>();
+        var appender = new AppenderBase<ILoggingEvent>() {
+            @Override
+            protected void append(ILoggingEvent event) {
+                wasTriedByMessage.putIfAbsent(event.getFormattedMessage(), Files.exists(tried));
+            }
+        };
+        var logger = (Logger) LoggerFactory.getLogger(Reconciler.class);
+        Level level = logger.getLevel();
+        logger.setLevel(Level.INFO);
+        appender.start();
+        logger.addAppender(appender);
+        try {
+            assertThat(submit(config(web("backend: [retries 7]"))).live()).isTrue();
+        } finally {
+            logger.detachAppender(appender);
+            logger.setLevel(level);
+        }
+
+        assertThat(wasTriedByMessage).containsEntry("reloading HAProxy: config_version=" + loadedVersion(), false);
+    }
+
+    /** From another container, the lock shows a running controller, but its process ID means nothing. */
+    @Test
+    void printsErrorOfInvalidFileWithoutWaitingForControllerThatItCannotSignal() throws Exception {
+        Path data = Files.createDirectory(directory.resolve("data"));
+        StoredJson.write(data.resolve("edit.json"), new EditVerdict(Integer.MAX_VALUE, 0, null, true, null));
+        Files.writeString(directory.resolve("input.yaml"), text(web("balanse: first")));
+        try (var _ = HaproxyController.lock(data)) {
+            Process process = command("reload").start();
+            try {
+                awaitWakeUp().until(() -> !process.isAlive());
+                assertThat(process.exitValue()).isEqualTo(2);
+            } finally {
+                process.destroy();
+            }
         }
     }
 

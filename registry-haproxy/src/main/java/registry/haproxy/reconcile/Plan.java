@@ -235,9 +235,12 @@ public record Plan(
     /** Returns whether a backend, or a subset of its split, has no server up only because a first check is pending. */
     private static boolean awaitsSubset(SlotPlan plan, Worker worker) {
         Function<Endpoint, Health> health = health(worker.slots(plan.service().key()));
+        // A server without a check of its own is down only because of the server that it tracks.
+        boolean isChecked = plan.service().check().type() != CheckType.NONE;
+        Set<Health> unhealthy = isChecked ? Set.of(Health.FAILED) : Set.of(Health.FAILED, Health.PENDING);
         Map<Integer, Set<Health>> subsets = new HashMap<>();
         Stream.concat(plan.placed().values().stream(), plan.unplaced().stream())
-                .filter(each -> each.takesRequests() && health.apply(each.endpoint()) != Health.FAILED)
+                .filter(each -> each.takesRequests() && !unhealthy.contains(health.apply(each.endpoint())))
                 .forEach(each -> subsets.computeIfAbsent(each.subset(), _ -> new HashSet<>())
                         .add(health.apply(each.endpoint())));
         return subsets.values().stream().anyMatch(states -> !states.contains(Health.UP));

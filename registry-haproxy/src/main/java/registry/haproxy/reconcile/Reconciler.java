@@ -9,9 +9,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -27,10 +29,10 @@ import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.StoredJson;
 import registry.haproxy.reconcile.Configurations.Renderers;
-import registry.haproxy.reload.ConfigValidator;
 import registry.haproxy.reload.ConfigWriter;
 import registry.haproxy.reload.HaproxyProbe;
 import registry.haproxy.reload.Observation;
+import registry.haproxy.reload.Observation.Validation;
 import registry.haproxy.reload.OldWorkers;
 import registry.haproxy.reload.ReloadState;
 import registry.haproxy.render.Structure;
@@ -51,9 +53,9 @@ import registry.haproxy.status.StatusMonitor;
  * <ol>
  *   <li><b>Observe</b> HAProxy, its master and the progress of the background work.
  *   <li><b>Plan</b> the changes; see {@link Plan}.
- *   <li><b>Apply</b> the plan. Commands go to HAProxy directly. Validation, the {@link ConfigWriter} and the
- *       {@link StatusMonitor} run in the background, so that they do not delay server changes. Only a reload waits for
- *       the files.
+ *   <li><b>Apply</b> the plan. Commands go to HAProxy directly. Validation, the certificate scan, the
+ *       {@link ConfigWriter} and the {@link StatusMonitor} run in the background, so that they do not delay server
+ *       changes. Only a reload waits for the files.
  * </ol>
  *
  * <p>The loop is level-triggered. It compares the desired state with what HAProxy reports, not with the commands that
@@ -89,7 +91,8 @@ public final class Reconciler implements AutoCloseable {
     private final Consumer<Throwable> onCrash;
     private final Loop loop;
     private final ConfigWriter writer;
-    private final ConfigValidator validator;
+    private final Loop validator;
+    private final Loop certificateScanner;
     private final OldWorkers oldWorkers;
     private final StatusMonitor monitor;
     private final SlotHistory history = new SlotHistory();
@@ -111,6 +114,8 @@ public final class Reconciler implements AutoCloseable {
     private @Nullable ControllerConfig watched;
     private ReloadState reload;
     private @Nullable Plan lastPlan;
+    private CompletableFuture<Validation> validation = new CompletableFuture<>();
+    private @Nullable CompletableFuture<Boolean> certificateScan;
     private long certificatesDueAt;
     private long changeCount;
 
@@ -142,7 +147,8 @@ public final class Reconciler implements AutoCloseable {
         this.onCrash = onCrash;
         this.loop = new Loop("reconciler", clock, this::step);
         this.writer = new ConfigWriter(config, clock);
-        this.validator = new ConfigValidator(clock, loop::wake);
+        this.validator = new Loop("config-validator", clock, _ -> Loop.UNTIL_WOKEN);
+        this.certificateScanner = new Loop("certificate-scanner", clock, _ -> Loop.UNTIL_WOKEN);
         this.oldWorkers = new OldWorkers(config.dataDir());
         this.monitor = new StatusMonitor(haproxy.api(), desired, oldWorkers, status, clock);
         this.reload = writer.restore(clock.nanos());
@@ -200,6 +206,7 @@ public final class Reconciler implements AutoCloseable {
             if (reading.fingerprint() != null) {
                 reload = reload.retrying();
                 certificatesDueAt = now;
+                certificateScan = null;
             }
             edit = edit.read(reading, now);
         }
@@ -254,7 +261,7 @@ public final class Reconciler implements AutoCloseable {
                     configs.current().config(),
                     worker -> history.observe(worker, configs.current()::checkInterval, now),
                     writer.written(),
-                    validator.result(),
+                    validation.getNow(null),
                     reload,
                     now);
             if (!haproxy.version().equals(configs.current().haproxyVersion())) {
@@ -317,19 +324,36 @@ public final class Reconciler implements AutoCloseable {
     private void reloadIfFilesChanged(Session session, Worker worker, long now) throws IOException {
         Structure loaded = reload.running();
         if (loaded == null || loaded.version() != worker.version() || reload.isLoading()) {
+            certificateScan = null;
             return;
         }
         if (writer.takeRevertedChange()) {
             forceReload("haproxy.cfg was changed manually");
         }
-        if (now - certificatesDueAt >= 0) {
+        if (certificateScan == null && now - certificatesDueAt >= 0) {
             var text = new StringBuilder(configs.current().otherFiles()).append(loaded.text());
             loaded.backends().values().forEach(backend -> text.append(backend.options()));
-            if (Certificates.haveChanged(text.toString(), session, clock.now())) {
+            var scan = Certificates.scanForChanges(text.toString(), session, clock.now());
+            certificateScan = submit(certificateScanner, scan);
+        } else if (certificateScan != null && certificateScan.isDone()) {
+            if (certificateScan.resultNow()) {
                 forceReload("certificate file changed");
             }
+            certificateScan = null;
             certificatesDueAt = now + CERTIFICATE_CHECK_INTERVAL.toNanos();
         }
+    }
+
+    /** Runs a task on another loop, unless it is canceled first. Its result causes a pass. */
+    private <T> CompletableFuture<T> submit(Loop background, Supplier<T> task) {
+        var result = new CompletableFuture<T>();
+        background.start();
+        background.execute(() -> {
+            if (!result.isCancelled() && result.complete(task.get())) {
+                loop.wake();
+            }
+        });
+        return result;
     }
 
     /** Applies a plan, and returns whether the next pass should follow soon. */
@@ -339,7 +363,6 @@ public final class Reconciler implements AutoCloseable {
         ReloadState before = reload;
         reload = plan.reload();
         edit = plan.edit();
-        saveTriedEdit(problems);
         ConfigWriter.Contents files = plan.files();
         if (files != null) {
             writer.write(files);
@@ -347,6 +370,8 @@ public final class Reconciler implements AutoCloseable {
             writer.restoreBackup();
         }
         advanceReload(plan, before);
+        // Saved before the request, an edit that was never tried would count as failed after a crash.
+        saveTriedEdit(problems);
         Structure loaded = reload.running();
         if (loaded != null && (before.running() == null || !loaded.hasSameSource(before.running()))) {
             log.info("accepted configuration: config_version={}", loaded.version());
@@ -407,7 +432,9 @@ public final class Reconciler implements AutoCloseable {
     private void advanceReload(Plan plan, ReloadState before) {
         long version = reload.onDisk() == null ? 0 : reload.onDisk().version();
         if (reload.action() == ReloadState.Action.VALIDATE) {
-            validator.validate(configs.current().config(), plan.target());
+            ControllerConfig config = configs.current().config();
+            validation.cancel(false);
+            validation = submit(validator, () -> Validation.of(config, plan.target()));
         } else if (reload.reloads() != before.reloads()) {
             log.info("reloaded HAProxy: config_version={}", version);
         }
@@ -499,6 +526,7 @@ public final class Reconciler implements AutoCloseable {
         }
         loop.close();
         validator.close();
+        certificateScanner.close();
         writer.close();
         monitor.close();
     }

@@ -1,6 +1,14 @@
 package registry.haproxy.reload;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
+import registry.common.os.DurableFiles;
+import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.render.ConfigFile;
+import registry.haproxy.render.Structure;
 import registry.haproxy.runtime.MasterCli.Processes;
 import registry.haproxy.runtime.Worker;
 
@@ -27,7 +35,21 @@ public record Observation(
         @Nullable String loadError,
         boolean cannotStart) {
     /** The result of {@code haproxy -c}. The error is null if the configuration is valid. */
-    public record Validation(@Nullable String error) {}
+    public record Validation(@Nullable String error) {
+        /** Validates a structure, which can take seconds. */
+        public static Validation of(ControllerConfig config, Structure structure) {
+            // HAProxy cannot start without this directory, but "haproxy -c" does not check it.
+            Path socket = config.haproxy().installation().socket();
+            if (!Files.isDirectory(Objects.requireNonNull(socket.getParent()))) {
+                return new Validation("haproxy.socket: directory does not exist: " + socket.getParent());
+            }
+            try {
+                return new Validation(new ConfigFile(config.haproxy()).validate(structure, config.dataDir()));
+            } catch (IOException e) {
+                return new Validation(DurableFiles.explain(e));
+            }
+        }
+    }
 
     /** Returns the current worker, or else the last one that was seen. */
     public @Nullable Worker lastKnown() {

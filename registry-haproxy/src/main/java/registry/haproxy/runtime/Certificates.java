@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -33,17 +34,20 @@ public final class Certificates {
     private Certificates() {}
 
     /**
-     * Returns whether a certificate, CA or CRL file, or a certificate directory, has changed on disk since the worker
+     * Queries the worker, and returns a scan of the files, which needs no session and can block on the disk. The scan
+     * returns whether a certificate, CA or CRL file, or a certificate directory, has changed on disk since the worker
      * started. Only two kinds of paths are checked: the certificates that {@code show ssl cert} lists, and absolute
      * paths in {@code configText}. A change to a CA or CRL file that is configured with a relative path is not
      * detected.
      *
      * @param configText the HAProxy configuration
      */
-    public static boolean haveChanged(String configText, RuntimeApi.Session session, Instant now) throws IOException {
+    public static Supplier<Boolean> scanForChanges(String configText, RuntimeApi.Session session, Instant now)
+            throws IOException {
         Instant loaded = now.minusSeconds(session.info("Uptime_sec") + 1);
-        return Stream.concat(
-                        session.send("show ssl cert").lines().map(Certificates::fileOrItsDirectory),
+        String certificates = session.send("show ssl cert");
+        return () -> Stream.concat(
+                        certificates.lines().map(Certificates::fileOrItsDirectory),
                         FILE_OPTION.matcher(configText).results().map(match -> match.group(1)))
                 .anyMatch(file -> changedAt(file).isAfter(loaded));
     }

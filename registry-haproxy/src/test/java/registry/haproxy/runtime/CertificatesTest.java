@@ -51,6 +51,19 @@ class CertificatesTest {
         assertThat(haveChanged()).isFalse();
     }
 
+    /** The reconciler queries the worker in its pass, and leaves the disk to another thread. */
+    @Test
+    void readsFilesOnlyWhenScanRuns() throws IOException {
+        Path file = directory.resolve("late.pem");
+        var haproxy = new RecordingRuntimeApi().reply("show info", "Uptime_sec: 0\n");
+        var scan = Certificates.scanForChanges("bind :443 ssl crt " + file, haproxy.connect(), Instant.EPOCH);
+        assertThat(scan.get()).isFalse();
+
+        Files.writeString(file, "");
+
+        assertThat(scan.get()).isTrue();
+    }
+
     /** Creates or replaces a link, and returns its ctime. */
     private Instant link(String name, String target) throws IOException {
         Path link = directory.resolve(name);
@@ -62,6 +75,7 @@ class CertificatesTest {
     private boolean haveChanged() throws IOException {
         var haproxy = new RecordingRuntimeApi().reply("show info", "Uptime_sec: 9\n");
         String config = "bind :443 ssl crt " + directory.resolve("etc/site.pem");
-        return Certificates.haveChanged(config, haproxy.connect(), loadedAt.plusSeconds(10));
+        return Certificates.scanForChanges(config, haproxy.connect(), loadedAt.plusSeconds(10))
+                .get();
     }
 }
