@@ -1,12 +1,21 @@
 package registry.haproxy;
 
+import static java.nio.file.attribute.PosixFilePermission.GROUP_WRITE;
+import static java.nio.file.attribute.PosixFilePermission.OTHERS_WRITE;
+
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Objects;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -30,12 +39,10 @@ final class ConfigLock {
     static Closeable acquire(Path config) throws IOException {
         Path file = Path.of(config + ".lock");
         try {
-            DurableFiles.createDurably(Objects.requireNonNull(file.getParent()));
+            create(file);
             // A shared lock needs no write permission, and conflicts with that of any controller that has it.
-            boolean isShared = Files.exists(file) && !Files.isWritable(file);
-            FileChannel channel = isShared
-                    ? FileChannel.open(file)
-                    : FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+            boolean isShared = !Files.isWritable(file);
+            FileChannel channel = isShared ? FileChannel.open(file) : FileChannel.open(file, StandardOpenOption.WRITE);
             if (tryLock(channel, isShared)) {
                 return channel;
             }
@@ -46,6 +53,33 @@ final class ConfigLock {
         }
         throw new IOException(
                 "another registry-haproxy is already writing " + config + "; stop it, or set another haproxy.config");
+    }
+
+    /**
+     * Creates the file if it is missing. Any user who can open it can block the controller's start, so it is open only
+     * to the users who can write to its directory, and thus replace {@code haproxy.cfg}.
+     */
+    private static void create(Path file) throws IOException {
+        Path parent = Objects.requireNonNull(file.getParent());
+        DurableFiles.createDurably(parent);
+        try {
+            Files.createFile(file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        } catch (FileAlreadyExistsException e) {
+            return;
+        }
+        PosixFileAttributes directory = Files.readAttributes(parent, PosixFileAttributes.class);
+        var view = Files.getFileAttributeView(file, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
+        try {
+            if (directory.permissions().contains(OTHERS_WRITE)) {
+                view.setPermissions(PosixFilePermissions.fromString("rw-rw-rw-"));
+            } else if (directory.permissions().contains(GROUP_WRITE)) {
+                view.setGroup(directory.group());
+                view.setPermissions(PosixFilePermissions.fromString("rw-rw----"));
+            }
+            view.setOwner(directory.owner());
+        } catch (FileSystemException e) {
+            // Only root can give a file away, and root can open the file of any other user.
+        }
     }
 
     private static boolean tryLock(FileChannel channel, boolean isShared) throws IOException {
