@@ -119,6 +119,36 @@ final class PathRulesTest extends ControllerFixture {
         assertThat(isAccepted(entrance, "/%40admin")).isFalse();
     }
 
+    @Test
+    void rejectsOnlyOtherSpellingsOfPatternWithReservedCharacterOrEscape() throws Exception {
+        List<String> rules = List.of(
+                "set-header A b if { url_beg /@admin /x%40y /f(a,b)*+!&;=.c /q?a=b }",
+                "set-header A b if { base_beg site/a:b }",
+                "set-header A b if { path_beg /caf%C3%A9 /%C3%BC /%c3%bc }",
+                "set-header A b if { path,lower -m beg /th%c3%a9: }",
+                "set-header A b if { path,url_dec -m beg /@decoded } || { url_reg ^/[^:]+$ }");
+        route("site", "backend: ['http-request " + String.join("', 'http-request ", rules) + "']", Rejects.BOTH);
+        route(
+                "rewrite",
+                "backend: ['http-request replace-path ^/v1(.*) \\1', 'http-request deny if { path_beg /@admin }']",
+                Rejects.BOTH);
+        Entrance site = entrances.getFirst();
+        Entrance rewrite = entrances.getLast();
+
+        start(config(services.toString()));
+
+        await().untilAsserted(() -> assertThat(entrances).allMatch(each -> isAccepted(each, "/")));
+        assertThat("/%40admin /%40admin/@admin /x@y /f%28a,b)*+!&;=.c /a%3Ab /a%3ab /caf%c3%A9 /%C3%bc /TH%C3%A9%3A"
+                        .split(" "))
+                .noneMatch(path -> isAccepted(site, path));
+        assertThat("/@admin /x%40y /f(a,b)*+!&;=.c /a:b /caf%C3%A9 /%C3%BC /%c3%bc /TH%C3%A9: /%40decoded".split(" "))
+                .allMatch(path -> isAccepted(site, path));
+        assertThat("/%40other /%40Admin /a%20b%c3%a9 /b%3Aa%3Db /?/%40admin".split(" "))
+                .allMatch(path -> isAccepted(site, path));
+        assertThat(httpGet(rewrite.port, rewrite.host, "/v1/%40admin")).startsWith("HTTP/1.1 400");
+        assertThat(isAccepted(rewrite, "/%40other")).isTrue();
+    }
+
     private void bind(String key, String settings, Rejects rejects) {
         int port = RealHaproxy.freePort();
         services.append("%s: {service: web, bind: '127.0.0.1:%d', %s}\n".formatted(key, port, settings));

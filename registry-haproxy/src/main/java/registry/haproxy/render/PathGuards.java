@@ -163,7 +163,7 @@ final class PathGuards {
 
     /**
      * Returns the rules that protect the user's tests. A plain test must have the same result for the normalized path.
-     * For any other test, every ambiguous spelling is rejected.
+     * For any other test, every ambiguous spelling is rejected, and so is another spelling of a {@link PathLiteral}.
      *
      * @param scope a space and an ACL that selects the requests, or an empty string for all requests
      */
@@ -175,6 +175,7 @@ final class PathGuards {
                 new ArrayList<>(List.of(REJECT + HAS_MALFORMED_TARGET + scope, REJECT + HAS_PARENT_SEGMENT + scope));
         if (tests.hasOther()) {
             rules.add(REJECT + IS_AMBIGUOUS + scope);
+            PathLiteral.otherSpellings(tests.literals()).forEach(condition -> rules.add(REJECT + condition + scope));
         }
         if (!tests.plain().isEmpty()) {
             rules.addAll(List.of(DETECT, normalize(NORMALIZE)));

@@ -11,8 +11,9 @@ import java.util.regex.Pattern;
  *
  * @param plain the tests, such as {@code path_beg /admin}, that can be repeated for a normalized path
  * @param hasOther whether there is any other test, or a test that may see a rewritten path
+ * @param literals the patterns of those other tests that have several spellings
  */
-record PathTests(List<Plain> plain, boolean hasOther) {
+record PathTests(List<Plain> plain, boolean hasOther, List<PathLiteral> literals) {
     /** A fetch of the path that starts a condition, sets a variable or names a backend. */
     private static final Pattern TEST =
             Pattern.compile("(?:(?<acl>\\{ |^acl \\S+ )|^use_backend \\S*\\[| set-var\\S* (\\S*\\[)?)"
@@ -43,6 +44,7 @@ record PathTests(List<Plain> plain, boolean hasOther) {
     static PathTests of(List<String> lines) {
         boolean isRewritten = lines.stream().anyMatch(REWRITES_PATH);
         List<Plain> plain = new ArrayList<>();
+        List<PathLiteral> literals = new ArrayList<>();
         boolean hasOther = false;
         for (String line : lines) {
             Matcher test = TEST.matcher(line);
@@ -50,7 +52,12 @@ record PathTests(List<Plain> plain, boolean hasOther) {
                 String fetch = test.group("fetch");
                 String arguments = test.group("arguments");
                 Matcher parsed = PLAIN_ARGUMENTS.matcher(arguments);
-                if (test.group("acl") == null || !fetch.matches("path(_.*)?") || !parsed.matches()) {
+                boolean isCondition = test.group("acl") != null;
+                boolean isPlain = isCondition && fetch.matches("path(_.*)?") && parsed.matches();
+                if (isCondition && (isRewritten || !isPlain)) {
+                    literals.addAll(PathLiteral.of(fetch + arguments));
+                }
+                if (!isPlain) {
                     hasOther = true;
                     continue;
                 }
@@ -58,7 +65,8 @@ record PathTests(List<Plain> plain, boolean hasOther) {
                 plain.add(new Plain(fetch + arguments, (parsed.group("method") == null ? method : "") + arguments));
             }
         }
-        return new PathTests(plain.stream().distinct().toList(), hasOther || (isRewritten && !plain.isEmpty()));
+        return new PathTests(
+                plain.stream().distinct().toList(), hasOther || (isRewritten && !plain.isEmpty()), literals);
     }
 
     boolean isEmpty() {
