@@ -126,6 +126,26 @@ class DistributionHaproxyIT {
         awaitSite(8080);
     }
 
+    @Test
+    void warnsIfLineKeepsWorkersAsRootWithoutExplicitUser() throws Exception {
+        for (String global : List.of("external-check", "external-check, user root", "nbthread 1")) {
+            configure("{services: {web: {bind: ':80'}}, haproxy: {global: [%s]}}".formatted(global));
+            assertThat(sh(controller("check") + " 2>&1").contains("workers run as root"))
+                    .as(global)
+                    .isEqualTo(global.equals("external-check"));
+        }
+    }
+
+    @Test
+    void givesLockToOwnerOfConfigurationDirectory() throws Exception {
+        sh("chown haproxy /etc/haproxy");
+        configure("services: {web: {bind: ':80'}}");
+
+        startController();
+
+        awaitSuccess("stat -c '%U %a' /etc/haproxy/haproxy.cfg.lock | grep -x 'haproxy 600'");
+    }
+
     private void configure(String yaml) throws IOException {
         sh("cat >/etc/registry-haproxy.yaml <<'EOF'\n" + yaml + "\nEOF");
     }

@@ -18,6 +18,8 @@ import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import registry.haproxy.config.ControllerConfig.Generated;
 import registry.haproxy.config.ControllerConfig.Installation;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
@@ -28,6 +30,8 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
  * only where that is known to work.
  */
 final class WorkerUser {
+    private static final Logger log = LoggerFactory.getLogger(WorkerUser.class);
+
     private static final String NAME = "haproxy";
 
     /** A line with which a worker runs programs, opens files or sets socket options, and which may rely on root. */
@@ -52,8 +56,7 @@ final class WorkerUser {
         if (!installation.files().equals(List.of(Distribution.CONFIG))
                 || hasOwnGlobalSection(generated.template())
                 || global.has("user")
-                || global.has("uid")
-                || mayNeedRoot(config)) {
+                || global.has("uid")) {
             return config;
         }
         Path sockets = global.last("chroot")
@@ -61,6 +64,11 @@ final class WorkerUser {
                 .filter(jail -> jail.getParent() != null)
                 .orElse(installation.socket().getParent());
         if (!canSwitchUser(Objects.requireNonNull(sockets))) {
+            return config;
+        }
+        if (mayNeedRoot(config)) {
+            log.warn("HAProxy workers run as root because a configured line may need it; "
+                    + "add \"user haproxy\" and \"group haproxy\", or \"user root\", to haproxy.global");
             return config;
         }
         List<String> extended = new ArrayList<>(generated.global());
