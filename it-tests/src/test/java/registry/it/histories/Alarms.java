@@ -36,6 +36,7 @@ final class Alarms {
 
     private String lastChangeId = "";
     private int readNotifications;
+    private long bytesOfEarlierWatches;
 
     /** A new watch sends one message without changes, to show that its handler works. */
     private int expectedGreetings;
@@ -62,6 +63,7 @@ final class Alarms {
                 List.of("sh", "-c", "printf '%s\\n' \"$(cat)\" >>\"$0\"", notificationFile.toString()));
         watchHost.node().agent().reconfigure("watches", List.of(watch));
         watchHost.call("PUT", "/v1/agent/reload", Map.of());
+        bytesOfEarlierWatches = notificationFile.toFile().length();
     }
 
     /** Expects the first result of a check that is registered with a new instance, which starts as critical. */
@@ -69,9 +71,10 @@ final class Alarms {
         recordedStates.put(List.of(check.host().name, "", check.id()), "critical");
     }
 
-    /** Blocks until the watch has sent a message, without which its silence would prove nothing. */
+    /** Blocks until the current watch has sent a message, without which its silence would prove nothing. */
     void awaitFirstNotification() {
-        cluster.await("the first message of the health watch").until(() -> Files.size(notificationFile) > 0);
+        cluster.await("the first message of the health watch")
+                .until(() -> Files.size(notificationFile) > bytesOfEarlierWatches);
     }
 
     /** Asserts that the summary, which {@code registry status} prints, is healthy on every host. */

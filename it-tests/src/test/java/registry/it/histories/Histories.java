@@ -20,7 +20,7 @@ import registry.it.fixture.Soak;
 /** The runner of random histories. See "Operator histories" in docs/internals/testing.md for the system properties. */
 final class Histories {
     private static final long FIRST_SEED = Long.getLong("registry.seed", 1);
-    private static final int CONCURRENT_HISTORIES = Integer.getInteger("registry.concurrentHistories", 3);
+    static final int CONCURRENT_HISTORIES = Integer.getInteger("registry.concurrentHistories", 3);
 
     /** A history that fails by throwing an {@link AssertionError}. */
     interface History {

@@ -45,7 +45,7 @@ record Setup(
 
     /** Returns a random setup that has what the steps need. Most have two agents, because each is a JVM. */
     static Setup random(Choices choices, List<Step> steps) {
-        int servers = choices.chance(20) ? 3 : 1;
+        int servers = choices.chance(steps.contains(Step.UPGRADE) ? 50 : 20) ? 3 : 1;
         int clients = servers == 1 && choices.chance(20) ? 2 : 1;
         boolean hasAcls = steps.contains(Step.ROTATE_TOKEN) || choices.chance(20);
         boolean hasTls = steps.contains(Step.RENEW_AGENT_CERTIFICATE);

@@ -72,8 +72,10 @@ final class Site implements AutoCloseable {
         }
         agent.reconfigure("leave_on_terminate", false);
         agent.reconfigure("enable_script_checks", true);
-        // The tests share a busy host. See "Tolerate longer pauses" in docs/concepts/health.md.
-        agent.reconfigure("gossip_lan", Map.of("suspicion_mult", 29));
+        if (Histories.CONCURRENT_HISTORIES > 1) {
+            // The tests share a busy host. See "Tolerate longer pauses" in docs/concepts/health.md.
+            agent.reconfigure("gossip_lan", Map.of("suspicion_mult", 29));
+        }
         if (setup.acls() != Acls.OFF) {
             agent.reconfigure("acl", aclSettings(host));
         }
