@@ -149,6 +149,25 @@ final class PathRulesTest extends ControllerFixture {
         assertThat(isAccepted(rewrite, "/%40other")).isTrue();
     }
 
+    @Test
+    void rejectsSpellingOfPatternOnlyWhereRuleLooksForIt() throws Exception {
+        List<String> rules = List.of(
+                "set-header A b if { url_beg /@ /$batch }",
+                "set-header A b if { url_sub :admin/ }",
+                "set-header A b if { path_sub %3b }",
+                "set-header A b if { path_beg /$metadata }");
+        route("site", "backend: ['http-request " + String.join("', 'http-request ", rules) + "']", Rejects.BOTH);
+        Entrance site = entrances.getFirst();
+
+        start(config(services.toString()));
+
+        await().until(() -> isAccepted(site, "/"));
+        assertThat("/%40bob /%24batch /a/%3Aadmin/ /a%3B /%24metadata".split(" "))
+                .noneMatch(path -> isAccepted(site, path));
+        assertThat("/@@view /users/%40bob /$batch /a/:admin/ /app;jsessionid=1 /a%3b /$metadata".split(" "))
+                .allMatch(path -> isAccepted(site, path));
+    }
+
     private void bind(String key, String settings, Rejects rejects) {
         int port = RealHaproxy.freePort();
         services.append("%s: {service: web, bind: '127.0.0.1:%d', %s}\n".formatted(key, port, settings));

@@ -26,7 +26,7 @@ record PathTests(List<Plain> plain, boolean hasOther, List<PathLiteral> literals
      * words.
      */
     private static final Pattern PLAIN_ARGUMENTS =
-            Pattern.compile("(?!.*(#|\\$[{\\w]))( -i)?(?<method> -m \\w+)?( -i)?( [^-% ][^% ]*){1,20}");
+            Pattern.compile("(?!.*(#|\".*\\$[{\\w]))( -i)?(?<method> -m \\w+)?( -i)?( [^-% ][^% ]*){1,20}");
 
     private static final Predicate<String> REWRITES_PATH = Pattern.compile(
                     "http-request ((set|replace)-(path|pathq|uri)|normalize-uri|lua\\.\\S+)( .*)?")
@@ -55,7 +55,7 @@ record PathTests(List<Plain> plain, boolean hasOther, List<PathLiteral> literals
                 boolean isCondition = test.group("acl") != null;
                 boolean isPlain = isCondition && fetch.matches("path(_.*)?") && parsed.matches();
                 if (isCondition && (isRewritten || !isPlain)) {
-                    literals.addAll(PathLiteral.of(fetch + arguments));
+                    literals.addAll(PathLiteral.of(fetch + arguments, isRewritten));
                 }
                 if (!isPlain) {
                     hasOther = true;
