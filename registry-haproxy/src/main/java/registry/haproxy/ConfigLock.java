@@ -7,6 +7,7 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -34,7 +35,7 @@ final class ConfigLock {
      * Takes the lock, which lasts until the result is closed or the process exits. A read-only or full file system does
      * not prevent the start, because the controller can still change servers through the runtime API.
      *
-     * @throws IOException if another controller has the lock
+     * @throws IOException if another controller has the lock, or this user may not open its file
      */
     static Closeable acquire(Path config) throws IOException {
         Path file = Path.of(config + ".lock");
@@ -48,6 +49,11 @@ final class ConfigLock {
             }
             channel.close();
         } catch (IOException e) {
+            if (e instanceof AccessDeniedException && Files.exists(file)) {
+                throw new IOException(
+                        file + " belongs to another user's registry-haproxy; stop that process, and delete the file",
+                        e);
+            }
             log.warn("failed to lock HAProxy configuration: path={} error=\"{}\"", file, DurableFiles.reason(e));
             return () -> {};
         }

@@ -146,6 +146,18 @@ class DistributionHaproxyIT {
         awaitSuccess("stat -c '%U %a' /etc/haproxy/haproxy.cfg.lock | grep -x 'haproxy 600'");
     }
 
+    @Test
+    void doesNotStartIfLockBelongsToAnotherUser() throws Exception {
+        configure("services: {web: {bind: ':80'}}");
+        sh("install -o haproxy -m 600 /dev/null /etc/haproxy/haproxy.cfg.lock");
+
+        Launcher.Result result = sandbox.sh(
+                "setpriv --bounding-set -dac_override,-dac_read_search --inh-caps -all " + controller("run"));
+
+        assertThat(result.exit()).isNotZero();
+        assertThat(result.all()).contains("haproxy.cfg.lock belongs to another user");
+    }
+
     private void configure(String yaml) throws IOException {
         sh("cat >/etc/registry-haproxy.yaml <<'EOF'\n" + yaml + "\nEOF");
     }
