@@ -1,6 +1,10 @@
 package registry.haproxy;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -9,7 +13,6 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import registry.common.cli.Flags;
 import registry.common.os.Signal;
-import registry.common.os.TextFiles;
 import registry.common.task.Clock;
 import registry.haproxy.config.ConfigSource;
 import registry.haproxy.config.ControllerConfig;
@@ -48,8 +51,9 @@ final class ReloadCommand {
 
     /** Makes the controller read an invalid file, so that monitoring reports it before it prevents a start. */
     private static void reportInvalid(Path file) throws InterruptedException {
-        try {
-            Matcher setting = DATA_DIR.matcher(TextFiles.read(file));
+        try (InputStream in = Files.newInputStream(file)) {
+            // The file may be invalid because of its encoding or its size.
+            Matcher setting = DATA_DIR.matcher(new String(in.readNBytes(1 << 20), UTF_8));
             Path dataDir = file.resolveSibling(setting.find() ? setting.group(1) : "/var/lib/registry-haproxy");
             EditVerdict last = EditVerdict.read(dataDir);
             if (last != null && HaproxyController.isController(last.pid(), dataDir)) {

@@ -61,6 +61,10 @@ final class ReloadCommandTest extends ControllerFixture {
                     assertThat(status()).contains("\"problem\": null");
                 }
 
+                assertThat(reload(("# M\u00fcller\n" + text(web(""))).getBytes(StandardCharsets.ISO_8859_1)))
+                        .startsWith("2 ");
+                assertThat(status()).contains("the edit is not applied", "UTF-8");
+
                 String withPort;
                 try (var used = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
                     withPort = text(web("") + "shop: {bind: '127.0.0.1:%d'}".formatted(used.getLocalPort()));
@@ -262,7 +266,11 @@ final class ReloadCommandTest extends ControllerFixture {
 
     /** Writes the file, and returns the exit code and the output of the command. */
     private String reload(String text) throws Exception {
-        Files.writeString(directory.resolve("input.yaml"), text);
+        return reload(text.getBytes(StandardCharsets.UTF_8));
+    }
+
+    private String reload(byte[] contents) throws Exception {
+        Files.write(directory.resolve("input.yaml"), contents);
         Process process = command("reload").start();
         String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         return process.waitFor() + " " + output;
