@@ -35,7 +35,8 @@ final class CheckCommand {
         ControllerConfig baseConfig = CommonFlags.readConfig(flags);
         ControllerConfig config = PublishedServices.withExamples(baseConfig);
         SocketPaths.validateGenerated(config);
-        String problem = ConfigFile.validationError(config);
+        String limitError = ConfigRenderer.backupLimitError(config);
+        String problem = limitError != null ? limitError : ConfigFile.validationError(config);
         if (problem != null) {
             System.err.println(file + ": " + problem);
             return ExitCode.USAGE;

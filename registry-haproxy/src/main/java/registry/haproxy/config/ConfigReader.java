@@ -335,7 +335,6 @@ public final class ConfigReader {
         checkRateLimits(config);
     }
 
-    /** A request to a backup opens a connection to HAProxy itself, which the global rate limits count as a client's. */
     private void checkRateLimits(ControllerConfig config) {
         boolean hasBackup = config.services().stream()
                         .anyMatch(service -> service.failover().backup() != null)
@@ -348,12 +347,19 @@ public final class ConfigReader {
     }
 
     private void rejectRateLimits(String path, List<String> globalLines) {
-        globalLines.stream()
+        rateLimitErrors(globalLines).forEach(error -> document.addError(path, error));
+    }
+
+    /**
+     * Returns an error for each global line that would throttle a failover. A request to a backup opens a connection to
+     * HAProxy itself, which the global rate limits count as a client's.
+     */
+    public static Stream<String> rateLimitErrors(List<String> globalLines) {
+        return globalLines.stream()
                 .filter(line -> line.matches("\\s*max(conn|sess)rate\\s+(?!0\\b).*"))
-                .forEach(line -> document.addError(
-                        path,
+                .map(line ->
                         "%s cannot be combined with a backup, whose requests it would throttle; set \"rate-limit sessions\" in the frontends instead"
-                                .formatted(line.strip().split("\\s")[0])));
+                                .formatted(line.strip().split("\\s")[0]));
     }
 
     private void checkTemplate(ConfigTemplate template, Set<String> serviceKeys) {

@@ -42,7 +42,7 @@ public final class Configurations {
      * @param file the last valid configuration
      * @param fingerprint the fingerprint of its source, or null if the file is invalid
      * @param restartKeys the changed settings that take effect only after a restart
-     * @param error why the file or one of its new publish rules is invalid, or null
+     * @param error why the file, one of its new publish rules or a limit beside a backup is invalid, or null
      */
     record Reading(
             long number,
@@ -139,8 +139,9 @@ public final class Configurations {
         PublishedServices before = accepted;
         boolean hasNewRule = before != null
                 && !before.source().publish().containsAll(file.source().publish());
-        return new Reading(
-                number, file, file.source().fingerprint(), restartKeys, hasNewRule ? file.ruleError() : null);
+        String ruleError = hasNewRule ? file.ruleError() : null;
+        String error = ruleError != null ? ruleError : file.backupLimitError();
+        return new Reading(number, file, file.source().fingerprint(), restartKeys, error);
     }
 
     /**

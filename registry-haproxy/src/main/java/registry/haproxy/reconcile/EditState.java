@@ -193,7 +193,8 @@ record EditState(
 
     private @Nullable String fileProblem() {
         String error = reading.error() != null ? reading.error() : reason;
-        boolean isFailure = reading.error() != null || (isRefused() && !isFirst);
+        // The accepted or first configuration is served even if its reading has an error.
+        boolean isFailure = reading.fingerprint() == null || (isRefused() && !isFirst);
         return isFailure ? "the edit is not applied: " + error : error;
     }
 

@@ -83,7 +83,7 @@ final class BackupLinks {
         this.linked = config.services().stream().filter(BackupLinks::hasBackup).toList();
     }
 
-    private static boolean hasBackup(ServiceConfig service) {
+    static boolean hasBackup(ServiceConfig service) {
         return service.failover().standby() != null;
     }
 
@@ -252,7 +252,8 @@ final class BackupLinks {
      *
      * <p>HAProxy moves queued requests to a backup server only when that server finishes a request. With round robin,
      * new requests join the queue instead, so that under steady load the failover would never start. Only a link that
-     * is in use gives a backend this many free connections.
+     * is in use gives a backend this many free connections. Without the rule, the link fares no worse than a plain
+     * {@code backup} server.
      */
     void renderQueueRule(ConfigLines out, ServiceConfig service) {
         if (hasBackup(service) && sections.apply(service).afterServers().noneMatch(PRECEDES_QUEUE_RULE)) {

@@ -12,6 +12,7 @@ import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
@@ -228,7 +229,7 @@ public final class ConfigFile {
             try {
                 ProcessBuilder command = new ProcessBuilder(command(candidate))
                         .redirectInput(Path.of("/dev/null").toFile());
-                addVariables(command.environment());
+                command.environment().putAll(runningVariables());
                 List<String> key = List.of(haproxy.installation().binary(), "-c");
                 exit = Subprocesses.run(key, command, validationTimeout, tail);
             } catch (StillRunningException e) {
@@ -335,10 +336,12 @@ public final class ConfigFile {
     }
 
     /**
-     * Adds the environment variables of the running HAProxy, except those that start with {@code HAPROXY_}. The
-     * configuration may use variables that are set only in HAProxy's systemd unit.
+     * Returns the environment variables of the running HAProxy, except those that start with {@code HAPROXY_}. The
+     * configuration may use variables that are set only in HAProxy's systemd unit. The map is empty if HAProxy does not
+     * respond.
      */
-    private void addVariables(Map<String, String> environment) {
+    Map<String, String> runningVariables() {
+        Map<String, String> environment = new HashMap<>();
         try (var session = WorkerApi.of(
                         haproxy.installation().socket(), Distribution.masterSocket(haproxy.installation()))
                 .connect()) {
@@ -350,6 +353,7 @@ public final class ConfigFile {
         } catch (IOException e) {
             log.debug("failed to read environment of running HAProxy: error=\"{}\"", e.toString());
         }
+        return environment;
     }
 
     /**

@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 import registry.common.util.Sha256;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.BackendSection;
+import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ConfigTemplate;
 import registry.haproxy.config.ConfigTemplate.Directive;
 import registry.haproxy.config.ControllerConfig;
@@ -263,6 +264,27 @@ public final class ConfigRenderer {
                     + " directory; remove the prefix, or set it to a path in that directory");
         }
         return global.sockets(text);
+    }
+
+    /**
+     * Returns why a global limit in another file or in an environment variable would hinder a failover, or null. Such a
+     * limit can change without an edit, so this error must never prevent a start or a reload of the accepted
+     * configuration.
+     */
+    public static @Nullable String backupLimitError(ControllerConfig config) {
+        if (config.services().stream().noneMatch(BackupLinks::hasBackup)) {
+            return null;
+        }
+        var renderer = new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED);
+        return ConfigReader.rateLimitErrors(new ConfigTemplate(renderer.otherFiles).global())
+                .findFirst()
+                .map(error -> "haproxy.files: " + error)
+                .or(() -> ConnectionLimits.error(
+                        renderer.text(),
+                        renderer.otherFiles,
+                        renderer.backups,
+                        new ConfigFile(config.haproxy())::runningVariables))
+                .orElse(null);
     }
 
     /** Returns the settings of a service's backend. */

@@ -1,12 +1,16 @@
 package registry.haproxy.render;
 
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.ConfigTemplate;
+import registry.haproxy.config.LogSanitizer;
 
 /**
  * Reserves connections for {@link BackupLinks}.
@@ -22,6 +26,8 @@ import registry.haproxy.config.ConfigTemplate;
  *   <li>The connections that clients and probes cannot use are divided among the links of that chain. The number of
  *       clients would be too low a limit, because an HTTP/2 client needs a connection for each of its requests.
  * </ol>
+ *
+ * <p>A global limit that cannot be raised is {@linkplain #error rejected} if it is too low.
  */
 final class ConnectionLimits {
     /**
@@ -30,6 +36,13 @@ final class ConnectionLimits {
      */
     private static final long MAX_FURTHER_CLIENTS = 65_536;
 
+    /**
+     * The clients that a fixed global limit must provide for in all frontends without a limit, whose load is unknown.
+     * This is the default of {@code max_connections}.
+     */
+    private static final long ASSUMED_CLIENTS = 4096;
+
+    private static final Pattern VARIABLE = Pattern.compile("\\$\\{?(\\w+)(?:-(\\d+))?}?");
     private static final Pattern NUMERIC_LIMIT = Pattern.compile("maxconn [1-9]\\d{0,8}");
     private static final Pattern GLOBAL_LIMIT = Pattern.compile("(?m)^([ \\t]*)maxconn\\s.*");
     private static final Pattern STRICT_LIMITS = Pattern.compile("(?m)^[ \\t]*(no[ \\t]+)?strict-limits\\b.*\\n");
@@ -44,27 +57,26 @@ final class ConnectionLimits {
      * another file cannot be raised.
      */
     static String reserveForLinks(String text, String otherFiles, BackupLinks links) {
-        if (links.count() == 0 || globalLimits(otherFiles).findAny().isPresent()) {
+        if (links.count() == 0 || isFixed(text, otherFiles)) {
             return text;
         }
         // Conditional blocks can contain several limits.
         List<String> lines = globalLimits(text).toList();
-        if (lines.isEmpty() || !lines.stream().allMatch(NUMERIC_LIMIT.asMatchPredicate())) {
+        if (lines.isEmpty()) {
             return text;
         }
         long configured =
                 lines.stream().mapToLong(ConnectionLimits::value).max().orElseThrow();
 
-        Map<String, String> frontends = ConfigTemplate.frontendSettings(otherFiles + text);
-        frontends.keySet().removeIf(BackupLinks::isInternalFrontend);
+        Map<String, String> frontends = clientFrontends(otherFiles + text);
         var limits = frontends.values().stream()
                 .mapToLong(settings -> ownLimit(settings)
                         .filter(NUMERIC_LIMIT.asMatchPredicate())
                         .map(ConnectionLimits::value)
                         .orElse(configured))
                 .summaryStatistics();
-        long clients = Math.min(limits.getSum(), Math.max(0, limits.getMax()) + MAX_FURTHER_CLIENTS);
-        long needed = clients * (1 + links.longestChain()) + links.count();
+        long clients = clients(limits);
+        long needed = needed(clients, links);
         long perLink = (Math.max(needed, configured) - clients - links.count()) / links.longestChain();
 
         return ConfigTemplate.editSections(text, (header, section) -> {
@@ -82,6 +94,65 @@ final class ConnectionLimits {
             }
             return ownLimit(frontends.getOrDefault(name, "")).isEmpty() ? withLimit(section, configured) : section;
         });
+    }
+
+    /**
+     * Returns why a global limit that cannot be raised leaves no room for a failover, or empty if it does or its value
+     * is unknown.
+     *
+     * @param environment supplies the variables of the running HAProxy, or an empty map if they are unknown
+     */
+    static Optional<String> error(
+            String text, String otherFiles, BackupLinks links, Supplier<Map<String, String>> environment) {
+        if (!isFixed(text, otherFiles)) {
+            return Optional.empty();
+        }
+        Map<String, String> variables = environment.get();
+        List<Long> limits = clientFrontends(otherFiles + text).values().stream()
+                .map(settings ->
+                        ownLimit(settings).map(line -> resolve(line, variables)).orElse(0L))
+                .toList();
+        long clients = clients(limits.stream().mapToLong(Long::longValue).summaryStatistics())
+                + (limits.contains(0L) ? ASSUMED_CLIENTS : 0);
+        long needed = needed(clients, links);
+        List<String> lines = globalLimits(otherFiles + text).toList();
+        if (lines.stream().map(line -> resolve(line, variables)).anyMatch(limit -> limit == 0 || limit >= needed)) {
+            return Optional.empty();
+        }
+        boolean isInOtherFile = globalLimits(otherFiles).findAny().isPresent();
+        return Optional.of(("the global line '%s'%s leaves too few connections for a failover to a backup, and cannot"
+                        + " be raised automatically; replace it with haproxy.max_connections, raise it to %d, or give"
+                        + " each frontend a lower maxconn")
+                .formatted(LogSanitizer.of(lines.getFirst()), isInOtherFile ? " in haproxy.files" : "", needed));
+    }
+
+    /** Returns the number in a {@code maxconn} line, or 0 if it is unknown. */
+    private static long resolve(String line, Map<String, String> variables) {
+        String value = line.replaceAll("^maxconn |[\"']", "");
+        Matcher variable = VARIABLE.matcher(value);
+        if (variable.matches() && !variables.isEmpty()) {
+            value = variables.getOrDefault(variable.group(1), variable.group(2));
+        }
+        return value != null && value.matches("\\d{1,9}") ? Long.parseLong(value) : 0;
+    }
+
+    private static boolean isFixed(String text, String otherFiles) {
+        return globalLimits(otherFiles).findAny().isPresent()
+                || !globalLimits(text).allMatch(NUMERIC_LIMIT.asMatchPredicate());
+    }
+
+    private static Map<String, String> clientFrontends(String text) {
+        Map<String, String> frontends = ConfigTemplate.frontendSettings(text);
+        frontends.keySet().removeIf(BackupLinks::isInternalFrontend);
+        return frontends;
+    }
+
+    private static long clients(LongSummaryStatistics limits) {
+        return Math.min(limits.getSum(), Math.max(0, limits.getMax()) + MAX_FURTHER_CLIENTS);
+    }
+
+    private static long needed(long clients, BackupLinks links) {
+        return clients * (1 + links.longestChain()) + links.count();
     }
 
     private static Stream<String> globalLimits(String text) {
