@@ -27,6 +27,7 @@ final class BackupLimitsTest extends ControllerFixture {
             maxconn 8193     | retries 3   | backup: dc2 |
             maxconn 20       | retries 3   | ''          |
             maxconn "${N-9}" | retries 3   | backup: dc2 |
+            maxconn 1000     | maxconn "$N" | backup: dc2 |
             maxconnrate 100  | retries 3   | backup: dc2 | haproxy.files: maxconnrate cannot be combined
             maxsessrate 100  | retries 3   | backup: dc2 | haproxy.files: maxsessrate cannot be combined
             maxconnrate 0    | retries 3   | backup: dc2 |
@@ -57,6 +58,9 @@ final class BackupLimitsTest extends ControllerFixture {
         assertThat(errorWithGlobalLimit("${UNSET_LIMIT-400}")).contains("raise it to 401");
         assertThat(errorWithGlobalLimit("$HIGH")).isNull();
         assertThat(errorWithGlobalLimit("${HIGH-400}")).isNull();
+        String raised = FILES + "\n  global: [setenv LOW 9000, 'maxconn \"$LOW\"']";
+        assertThat(ConfigRenderer.backupLimitError(configWith(raised, web("backup: dc2"))))
+                .isNull();
     }
 
     @Test
@@ -100,6 +104,17 @@ final class BackupLimitsTest extends ControllerFixture {
         writeGlobal("");
         controller.updateConfig(edit);
         await().until(() -> file().contains("balance source") && status().contains("\"problem\": null"));
+    }
+
+    @Test
+    void reportsMissingWriterBeforeLowLimit() throws IOException {
+        writeGlobal("maxconn 100");
+        registry.put("web", "w1", "127.0.0.1", 20001);
+        String database = "db: {mode: tcp, single_writer: true}\n";
+
+        start(configWith(FILES, web("backup: spare") + database + "spare: {}"));
+
+        await().until(() -> status().contains("db: no writer"));
     }
 
     private String errorWithGlobalLimit(String value) {

@@ -176,7 +176,7 @@ record EditState(
 
     /** Returns why HAProxy cannot be reloaded, and why the file is not in effect. The former can cause the latter. */
     List<String> problems(ReloadState reload) {
-        return Stream.of(reloadProblem(reload), fileProblem())
+        return Stream.of(reloadProblem(reload), limitProblem() == null ? fileProblem() : reason)
                 .filter(Objects::nonNull)
                 .distinct()
                 .toList();
@@ -193,9 +193,17 @@ record EditState(
 
     private @Nullable String fileProblem() {
         String error = reading.error() != null ? reading.error() : reason;
-        // The accepted or first configuration is served even if its reading has an error.
-        boolean isFailure = reading.fingerprint() == null || (isRefused() && !isFirst);
-        return isFailure ? "the edit is not applied: " + error : error;
+        return hasFailed() ? "the edit is not applied: " + error : error;
+    }
+
+    /** Returns the error in the accepted or first configuration, which is served nevertheless. */
+    @Nullable
+    String limitProblem() {
+        return hasFailed() ? null : reading.error();
+    }
+
+    private boolean hasFailed() {
+        return reading.fingerprint() == null || (isRefused() && !isFirst);
     }
 
     /**

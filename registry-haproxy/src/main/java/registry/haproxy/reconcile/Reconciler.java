@@ -513,6 +513,7 @@ public final class Reconciler implements AutoCloseable {
                 changeCount,
                 outage,
                 problems,
+                edit.limitProblem(),
                 edit.verdict(ProcessHandle.current().pid(), reload, needsOperator ? outage : obstacle)));
     }
 

@@ -107,11 +107,16 @@ final class ConnectionLimits {
         if (!isFixed(text, otherFiles)) {
             return Optional.empty();
         }
-        Map<String, String> variables = environment.get();
-        List<Long> limits = clientFrontends(otherFiles + text).values().stream()
-                .map(settings ->
-                        ownLimit(settings).map(line -> resolve(line, variables)).orElse(0L))
+        // The running HAProxy does not have the values that an edit sets.
+        Map<String, String> variables = text.contains("setenv ") ? Map.of() : environment.get();
+        List<String> frontendLines = clientFrontends(otherFiles + text).values().stream()
+                .map(settings -> ownLimit(settings).orElse("maxconn 0"))
                 .toList();
+        if (frontendLines.stream().anyMatch(line -> line.contains("$") && resolve(line, variables) == 0)) {
+            return Optional.empty();
+        }
+        List<Long> limits =
+                frontendLines.stream().map(line -> resolve(line, variables)).toList();
         long clients = clients(limits.stream().mapToLong(Long::longValue).summaryStatistics())
                 + (limits.contains(0L) ? ASSUMED_CLIENTS : 0);
         long needed = needed(clients, links);
@@ -122,7 +127,7 @@ final class ConnectionLimits {
         boolean isInOtherFile = globalLimits(otherFiles).findAny().isPresent();
         return Optional.of(("the global line '%s'%s leaves too few connections for a failover to a backup, and cannot"
                         + " be raised automatically; replace it with haproxy.max_connections, raise it to %d, or give"
-                        + " each frontend a lower maxconn")
+                        + " each frontend a lower maxconn, and then reload registry-haproxy")
                 .formatted(LogSanitizer.of(lines.getFirst()), isInOtherFile ? " in haproxy.files" : "", needed));
     }
 

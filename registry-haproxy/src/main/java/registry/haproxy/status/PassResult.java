@@ -16,6 +16,7 @@ import registry.haproxy.runtime.Worker;
  * @param isLoading whether a reload is in progress
  * @param changes the number of changes made through the runtime API since startup
  * @param outage why HAProxy counts as down, or null if it does not
+ * @param limitProblem why a limit of the served configuration would hinder a failover, or null
  */
 public record PassResult(
         ConfigRenderer renderer,
@@ -28,6 +29,7 @@ public record PassResult(
         long changes,
         @Nullable String outage,
         List<String> problems,
+        @Nullable String limitProblem,
         EditVerdict verdict) {
     List<Slot> slots(String backend) {
         return worker == null ? List.of() : worker.slots(backend);

@@ -118,6 +118,8 @@ public final class StatusMonitor implements AutoCloseable {
             // HAProxy is starting or briefly silent. A report would show every server as missing.
             return INTERVAL;
         }
+        // This risk can last for a long time, so it must not hide a failure.
+        Stream.ofNullable(pass.limitProblem()).forEach(problems::add);
         if (problems.isEmpty()) {
             if (board.clearProblem()) {
                 log.info("all reconciliation problems are resolved");

@@ -125,7 +125,7 @@ class StatusBoardTest {
         var views = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM)
                 .views(List.of(before.services().getFirst(), after.services().getLast()));
         var renderer = new ConfigRenderer(after, HaproxyVersion.MIN_SUPPORTED);
-        var pass = new PassResult(renderer, 0, views, null, false, 0, false, 0, null, List.of(), VERDICT);
+        var pass = new PassResult(renderer, 0, views, null, false, 0, false, 0, null, List.of(), null, VERDICT);
         var board = new StatusBoard(directory);
 
         board.update(pass, false, errorRates);
@@ -142,12 +142,13 @@ class StatusBoardTest {
         var views = desired.views(renderer.config().services());
         try (var monitor =
                 new StatusMonitor(new RecordingRuntimeApi(), desired, new OldWorkers(directory), board, clock)) {
-            monitor.update(new PassResult(renderer, 0, views, null, false, 0, false, 0, null, List.of(), VERDICT));
+            monitor.update(
+                    new PassResult(renderer, 0, views, null, false, 0, false, 0, null, List.of(), null, VERDICT));
             clock.advance(Duration.ofSeconds(1));
             assertThat(board.latest().services()).isEmpty();
 
-            monitor.update(
-                    new PassResult(renderer, 0, views, null, false, 0, false, 0, "no response", List.of(), VERDICT));
+            monitor.update(new PassResult(
+                    renderer, 0, views, null, false, 0, false, 0, "no response", List.of(), null, VERDICT));
             clock.advance(Duration.ofSeconds(1));
             assertThat(board.latest().services()).hasSize(1);
             assertThat(board.latest().problem()).isEqualTo("no response");
@@ -355,6 +356,7 @@ class StatusBoardTest {
                         0,
                         null,
                         List.of(),
+                        null,
                         VERDICT),
                 false,
                 errorRates);
