@@ -92,7 +92,7 @@ public final class Configurations {
         PublishedServices previous = Objects.requireNonNullElseGet(
                 accepted,
                 () -> new PublishedServices(config, running == null ? List.of() : running.services(), desired));
-        reading = read(0, previous.edited(config, listServices(config, previous)), List.of());
+        reading = read(0, config, previous.edited(config, listServices(config, previous)), List.of());
     }
 
     private @Nullable PublishedServices restore(Structure running, ControllerConfig file) {
@@ -109,7 +109,7 @@ public final class Configurations {
     public void update(ControllerConfig config, List<String> restartKeys) {
         Map<String, List<String>> services = listServices(config, all().getFirst());
         synchronized (this) {
-            reading = read(reading.number() + 1, all().getFirst().edited(config, services), restartKeys);
+            reading = read(reading.number() + 1, config, all().getFirst().edited(config, services), restartKeys);
         }
         onChange.run();
     }
@@ -135,12 +135,12 @@ public final class Configurations {
         }
     }
 
-    private Reading read(long number, PublishedServices file, List<String> restartKeys) {
+    private Reading read(long number, ControllerConfig config, PublishedServices file, List<String> restartKeys) {
         PublishedServices before = accepted;
-        boolean hasNewRule = before != null
-                && !before.source().publish().containsAll(file.source().publish());
+        boolean hasNewRule = before != null && !before.source().publish().containsAll(config.publish());
         String ruleError = hasNewRule ? file.ruleError() : null;
-        String error = ruleError != null ? ruleError : file.backupLimitError();
+        String error =
+                ruleError != null ? ruleError : ConfigRenderer.backupLimitError(PublishedServices.withExamples(config));
         return new Reading(number, file, file.source().fingerprint(), restartKeys, error);
     }
 
