@@ -160,7 +160,7 @@ public final class ServerWeights {
      * Returns the percentage of each subset, indexed by {@link DesiredServer#subset}. Instances that match no subset
      * share the remaining percentage.
      */
-    private static double[] percentages(List<Subset> split) {
+    public static double[] percentages(List<Subset> split) {
         double[] percentages = new double[split.size() + 1];
         percentages[DesiredServer.NO_SUBSET] =
                 100 - split.stream().mapToInt(Subset::percent).sum();

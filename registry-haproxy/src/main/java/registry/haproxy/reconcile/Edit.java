@@ -1,18 +1,18 @@
 package registry.haproxy.reconcile;
 
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.haproxy.catalog.DesiredState.View;
 import registry.haproxy.catalog.Selection;
+import registry.haproxy.catalog.ServerWeights;
 import registry.haproxy.config.ControllerConfig.Failover;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
-import registry.haproxy.config.ControllerConfig.Subset;
 import registry.haproxy.reload.Observation;
 import registry.haproxy.reload.ReloadState;
 import registry.haproxy.render.Structure;
@@ -114,11 +114,9 @@ record Edit(Structure structure, List<View> views, boolean isListed) {
                 : null;
     }
 
-    /** Returns whether each subset of the {@code split}, and then the remainder, gets any traffic. */
+    /** Returns whether the remainder, and each subset of the {@code split}, gets any traffic. */
     private static List<Boolean> usedSubsets(ServiceConfig service) {
-        List<Subset> split = service.balancing().split();
-        int total = split.stream().mapToInt(Subset::percent).sum();
-        return Stream.concat(split.stream().map(subset -> subset.percent() > 0), Stream.of(total < 100))
-                .toList();
+        double[] percentages = ServerWeights.percentages(service.balancing().split());
+        return Arrays.stream(percentages).mapToObj(percent -> percent > 0).toList();
     }
 }
