@@ -17,6 +17,7 @@ import org.slf4j.LoggerFactory;
 import registry.common.os.SystemError;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
+import registry.haproxy.config.ControllerConfig.Installation;
 import registry.haproxy.render.Structure;
 import registry.haproxy.runtime.HaproxyProcess;
 import registry.haproxy.runtime.HaproxyVersion;
@@ -44,7 +45,7 @@ public final class HaproxyProbe {
     private static final Pattern BIND =
             Pattern.compile("(?m)^\\h*bind\\h+\\*?([\\d.]*|\\[[\\p{XDigit}:.]+]):(\\d{1,5})\\b");
 
-    private final HaproxyConfig config;
+    private final Installation installation;
     private final RuntimeApi api;
     private final AtomicLong reloadRequests = new AtomicLong();
     private final @Nullable Path masterSocket;
@@ -73,15 +74,14 @@ public final class HaproxyProbe {
      */
     public HaproxyProbe(
             HaproxyConfig config, RuntimeApi api, @Nullable Path masterSocket, @Nullable HaproxyProcess process) {
-        this.config = config;
+        this.installation = config.installation();
         this.api = api;
         this.masterSocket = masterSocket;
         this.master = MasterCli.of(masterSocket, COMMAND_TIMEOUT);
         this.masterProbe = MasterCli.of(masterSocket, PROBE_TIMEOUT);
         this.process = process;
-        this.version = HaproxyVersion.ofBinary(config.installation().binary()).orElse(HaproxyVersion.MIN_SUPPORTED);
-        this.hasMaster = masterSocket != null
-                && (process != null || config.installation().masterSocket() != null);
+        this.version = HaproxyVersion.ofBinary(installation.binary()).orElse(HaproxyVersion.MIN_SUPPORTED);
+        this.hasMaster = masterSocket != null && (process != null || installation.masterSocket() != null);
     }
 
     public RuntimeApi api() {
@@ -137,7 +137,7 @@ public final class HaproxyProbe {
             workerSilentSince = null;
         } else if (wasUp) {
             // HAProxy may have been stopped for an upgrade.
-            version = HaproxyVersion.ofBinary(config.installation().binary()).orElse(version);
+            version = HaproxyVersion.ofBinary(installation.binary()).orElse(version);
         }
         Processes processes = null;
         try {
@@ -155,9 +155,7 @@ public final class HaproxyProbe {
         // An HAProxy with the user's file may be running without a socket that reveals it.
         boolean isTakeover = lastSeen != null
                 ? lastSeen.version() == 0
-                : process == null
-                        && written.version() == 0
-                        && Files.exists(config.installation().config());
+                : process == null && written.version() == 0 && Files.exists(installation.config());
         Structure onDisk = reload.onDisk();
         boolean isSameFile = onDisk != null && onDisk.version() == fileVersion;
         fileVersion = written.version();
@@ -199,7 +197,7 @@ public final class HaproxyProbe {
     /** Returns why HAProxy counts as down, or null if it does not. */
     public @Nullable String outage(long now) {
         return workerSilentSince != null && now - workerSilentSince >= WORKER_DOWN_TIMEOUT.toNanos()
-                ? "HAProxy is not responding on " + config.installation().socket()
+                ? "HAProxy is not responding on " + installation.socket()
                 : null;
     }
 
@@ -232,7 +230,7 @@ public final class HaproxyProbe {
     }
 
     public void startIfSupervised() throws IOException {
-        if (process != null && Files.exists(config.installation().config())) {
+        if (process != null && Files.exists(installation.config())) {
             process.ensureRunning();
         }
     }
