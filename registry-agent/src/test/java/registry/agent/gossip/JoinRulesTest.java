@@ -173,7 +173,8 @@ class JoinRulesTest {
             for (int i = 0; i < 3_000; i++) {
                 MemberRecord departed = TestRecords.member("runner-" + i, "127.0.0.1", 1);
                 departed.tags().putAll(Map.of("dc", "dc1", "padding", "x".repeat(300)));
-                n1.table().merge(departed.withState(State.LEFT, System.currentTimeMillis()), 0);
+                long now = System.currentTimeMillis();
+                n1.table().merge(departed.withState(State.LEFT, now), now);
             }
             try (var n2 = start(node("n2", freePort(), port))) {
                 await().until(() -> n2.members().size() == 3_002);
