@@ -42,8 +42,8 @@ final class PeersFile {
         if (!listsOnly(address, config.nodeId(), Json.mapper().readTree(file.toFile()))) {
             throw new IOException(("%s must list only this server, as [{\"id\": \"%s\", \"address\": "
                             + "\"%s\"}]. Keep the other servers stopped until this one has "
-                            + "recovered. Then move db, rows, snapshots and raft/peers.json "
-                            + "out of their data directories, and start them")
+                            + "recovered. Then move their whole data directories aside, and start them with empty "
+                            + "ones. See \"Recover from lost quorum\" in docs/guides/outage-recovery.md")
                     .formatted(file, config.nodeId(), address));
         }
         if (!hasHistory) {
