@@ -1,4 +1,4 @@
-# Publishes a release for each tag v*. The steps are in dev/release/publish.sh, and CONTRIBUTING.md lists the one-time setup.
+# Publishes a release for each tag v*. The steps are in dev/release/publish.sh, and docs/internals/releasing.md lists the one-time setup.
 # The jobs that run Maven or npm have no permission to publish.
 name: release
 on:

@@ -16,7 +16,11 @@ import org.awaitility.core.ConditionTimeoutException;
 import registry.server.fsm.Fsm;
 import registry.server.state.StateCodec;
 
-/** One randomized test run, which injects faults into a cluster under load and checks its invariants. */
+/**
+ * One randomized test run, which injects faults into a cluster under load. Only gossip is simulated. {@link Registers},
+ * {@link AppliedWrites} and {@link RaftInvariantChecker} check the invariants during the run. After the faults have
+ * ended, the cluster must serve requests again, and the states of all servers must be byte-identical.
+ */
 final class FaultRun {
     private static final int KEYS = 4;
     private static final int CLIENTS_PER_KEY = 4;
