@@ -101,7 +101,12 @@ final class PolicyGenerator {
     }
 
     private String rules(String resource) {
-        return labeled(keyword(withPrefix(resource)), () -> body(resource));
+        String rules = labeled(keyword(withPrefix(resource)), () -> body(resource));
+        if (!Set.of("key", "event").contains(resource) && rules.matches("(?s).*\\bA\\b.*")) {
+            // The label "A" may also withhold the name "a", which it does not in Consul.
+            stricterResources.add(resource);
+        }
+        return rules;
     }
 
     /** Returns labeled blocks in one of the ways to nest them. */

@@ -4,8 +4,11 @@ import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.EnumMap;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.function.Predicate;
@@ -19,6 +22,10 @@ import registry.common.util.Sha256;
  *
  * <p>An exact match takes precedence, followed by the longest matching prefix, and then the default policy. Among rules
  * for the same name or prefix, {@link Rule#overrides} decides.
+ *
+ * <p>If a resource {@linkplain Resource#ignoresCase ignores case}, the rules are evaluated twice, as written and with
+ * all names in lowercase, and the lower access applies. Another spelling of a name therefore neither evades a rule nor
+ * gains access from one.
  */
 public final class CompiledPolicy {
     public static final List<Rule> EVERYTHING = Rule.everywhere(AccessLevel.WRITE);
@@ -27,6 +34,9 @@ public final class CompiledPolicy {
 
     /** The rules for each resource type, indexed by {@code Resource.ordinal()}. */
     private final List<ResourceRules> resources;
+
+    /** The rules by lowercase name, for each resource type that ignores case. */
+    private final Map<Resource, ResourceRules> foldedResources;
 
     /**
      * The accessor ID of the token whose missing permissions are recorded in {@linkplain #isWarnMode warn mode}. The ID
@@ -44,6 +54,7 @@ public final class CompiledPolicy {
     private CompiledPolicy(CompiledPolicy enforced, String warnModeAccessor) {
         this.warnModeAccessor = warnModeAccessor;
         resources = enforced.resources;
+        foldedResources = enforced.foldedResources;
         source = enforced.source;
         fingerprint = enforced.fingerprint() + warnModeAccessor;
     }
@@ -56,10 +67,14 @@ public final class CompiledPolicy {
                 .map(resource -> new ResourceRules())
                 .toList();
         rules.forEach(rule -> rulesFor(rule.resource()).add(rule));
+        foldedResources = new EnumMap<>(Resource.class);
         for (Resource resource : Resource.values()) {
             // Managing ACLs always requires an explicit rule, even if the default policy is allow.
             AccessLevel access = resource == Resource.ACL ? AccessLevel.DENY : defaultAccess;
             rulesFor(resource).prefixes().putIfAbsent("", new Rule(resource, true, "", access));
+            if (resource.ignoresCase()) {
+                foldedResources.put(resource, rulesFor(resource).folded());
+            }
         }
     }
 
@@ -107,7 +122,15 @@ public final class CompiledPolicy {
      * prefix.
      */
     public Rule decidingRule(Permission permission) {
-        return rulesFor(permission.resource()).of(permission.name());
+        Rule rule = rulesFor(permission.resource()).of(permission.name());
+        ResourceRules folded = foldedResources.get(permission.resource());
+        Rule inAnyCase = folded == null ? rule : folded.of(fold(permission.name()));
+        return inAnyCase.access().includes(rule.access()) ? rule : inAnyCase;
+    }
+
+    /** Returns a name in lowercase. A final sigma is replaced, so that a prefix of the name remains a prefix. */
+    private static String fold(String name) {
+        return name.toLowerCase(Locale.ROOT).replace('ς', 'σ');
     }
 
     /**
@@ -115,10 +138,11 @@ public final class CompiledPolicy {
      * missing permission is recorded and then allowed, except for ACL management.
      */
     public boolean allowsPrefix(Permission permission) {
-        return !rulesFor(permission.resource())
-                        .anyUnderPrefix(
-                                permission.name(), rule -> !rule.access().includes(permission.access()))
-                || allowWithWarning(permission, true);
+        Predicate<Rule> withholds = rule -> !rule.access().includes(permission.access());
+        ResourceRules folded = foldedResources.get(permission.resource());
+        boolean isWithheld = rulesFor(permission.resource()).anyUnderPrefix(permission.name(), withholds)
+                || (folded != null && folded.anyUnderPrefix(fold(permission.name()), withholds));
+        return !isWithheld || allowWithWarning(permission, true);
     }
 
     /**
@@ -131,7 +155,7 @@ public final class CompiledPolicy {
 
     /**
      * Returns whether the rules grant a permission for at least one name that starts with {@code permission.name()}.
-     * Does not record a denial.
+     * Compares names only as written, and does not record a denial.
      */
     public boolean grantsAnyWithPrefix(Permission permission) {
         return rulesFor(permission.resource())
@@ -216,6 +240,25 @@ public final class CompiledPolicy {
             return a.overrides(b) ? a : b;
         }
 
+        /** Returns the rules by lowercase name. */
+        ResourceRules folded() {
+            return new ResourceRules(folded(exact), folded(prefixes));
+        }
+
+        private static NavigableMap<String, Rule> folded(NavigableMap<String, Rule> rules) {
+            var folded = new TreeMap<String, Rule>();
+            // Only the access level may decide, because the fingerprint omits Rule.capitalized.
+            rules.forEach((name, rule) -> folded.merge(
+                    fold(name),
+                    rule,
+                    (a, b) -> a.access() == AccessLevel.DENY
+                                    || (b.access() != AccessLevel.DENY
+                                            && a.access().includes(b.access()))
+                            ? a
+                            : b));
+            return folded.equals(rules) ? rules : folded;
+        }
+
         Rule of(String name) {
             Rule rule = exact.get(name);
             return rule == null ? longestPrefixRule(name) : rule;
@@ -226,14 +269,13 @@ public final class CompiledPolicy {
          * resource has a rule for the empty prefix.
          */
         private Rule longestPrefixRule(String name) {
-            Rule candidate = prefixes.floorEntry(name).getValue();
-            while (!name.startsWith(candidate.name())) {
+            Map.Entry<String, Rule> candidate = prefixes.floorEntry(name);
+            while (!name.startsWith(candidate.getKey())) {
                 // The candidate does not match. Any prefix that matches the name is also a prefix of the candidate, so
                 // continue the search from the common prefix of the name and the candidate.
-                candidate = prefixes.floorEntry(Strings.commonPrefix(name, candidate.name()))
-                        .getValue();
+                candidate = prefixes.floorEntry(Strings.commonPrefix(name, candidate.getKey()));
             }
-            return candidate;
+            return candidate.getValue();
         }
 
         /** Returns whether any rule that can apply to names with this prefix passes the test. */
@@ -245,11 +287,11 @@ public final class CompiledPolicy {
 
         private static boolean anyStartingWith(NavigableMap<String, Rule> rules, String prefix, Predicate<Rule> test) {
             // A stream would first count all entries of the tail map.
-            for (Rule rule : rules.tailMap(prefix).values()) {
-                if (!rule.name().startsWith(prefix)) {
+            for (Map.Entry<String, Rule> entry : rules.tailMap(prefix).entrySet()) {
+                if (!entry.getKey().startsWith(prefix)) {
                     break;
                 }
-                if (test.test(rule)) {
+                if (test.test(entry.getValue())) {
                     return true;
                 }
             }

@@ -31,6 +31,17 @@ public enum Resource {
         return named;
     }
 
+    /**
+     * Returns whether names that differ only in case refer to the same object. The names of {@code agent} and
+     * {@code session} rules are node names.
+     */
+    boolean ignoresCase() {
+        return switch (this) {
+            case AGENT, NODE, QUERY, SERVICE, SESSION -> true;
+            case EVENT, KEY, ACL, KEYRING, OPERATOR -> false;
+        };
+    }
+
     public static Optional<Resource> of(String name) {
         return Arrays.stream(values())
                 .filter(resource -> resource.toString().equals(name))
