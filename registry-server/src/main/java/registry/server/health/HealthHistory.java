@@ -1,9 +1,11 @@
 package registry.server.health;
 
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import registry.api.HealthChange;
 import registry.api.HealthCheck;
 import registry.server.catalog.HealthHistoryTable;
@@ -16,14 +18,29 @@ import registry.server.state.State;
  * omits those entries, and starts the check's next entry from the status before the silence.
  */
 public final class HealthHistory {
+    private record View(Map<String, HealthChange> rows, List<HealthChange> changes) {}
+
+    /** The last result, which all queries share until the table changes. */
+    private static volatile @Nullable View latest;
+
     private HealthHistory() {}
 
-    /** Returns the entries, oldest first. */
+    /** Returns the entries as an immutable list, oldest first. */
+    @SuppressWarnings("ReferenceEquality") // Each version of the table has its own immutable map.
     public static List<HealthChange> of(State state) {
         var rows = state.table(HealthHistoryTable.CHANGES).rows();
+        View view = latest;
+        if (view == null || view.rows() != rows) {
+            view = new View(rows, withoutSilence(rows.values()));
+            latest = view;
+        }
+        return view.changes();
+    }
+
+    private static List<HealthChange> withoutSilence(Collection<HealthChange> rows) {
         List<HealthChange> changes = new ArrayList<>(rows.size());
         Map<String, String> statusBeforeSilence = new HashMap<>();
-        for (HealthChange change : rows.values()) {
+        for (HealthChange change : rows) {
             String before = statusBeforeSilence.isEmpty() ? null : statusBeforeSilence.remove(key(change));
             // An entry without a previous status belongs to a new check, even if an earlier one had its ID.
             String from = before == null || change.from().isEmpty() ? change.from() : before;
@@ -35,7 +52,7 @@ public final class HealthHistory {
                 changes.add(withFrom(change, from));
             }
         }
-        return changes;
+        return List.copyOf(changes);
     }
 
     private static String key(HealthChange change) {
