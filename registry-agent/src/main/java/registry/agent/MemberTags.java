@@ -39,7 +39,8 @@ final class MemberTags {
                 tags.put(Member.WAN_PORT_TAG, String.valueOf(config.ports().serfWan()));
             }
             if (config.snapshotAgent() != null) {
-                SnapshotOwnerElection.addCandidateTag(tags);
+                SnapshotOwnerElection.addCandidateTag(
+                        tags, !config.snapshotAgent().command().isEmpty());
             }
         } else {
             tags.put("role", "node");

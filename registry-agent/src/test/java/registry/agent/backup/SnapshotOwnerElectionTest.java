@@ -12,9 +12,13 @@ import registry.common.identity.MembershipView.State;
 /** Tests the selection of the one server that saves snapshots. */
 class SnapshotOwnerElectionTest {
     private static MembershipView.Peer peer(String name, State state, boolean saves) {
+        return peer(name, state, saves, /* hasCommand= */ false);
+    }
+
+    private static MembershipView.Peer peer(String name, State state, boolean saves, boolean hasCommand) {
         SortedMap<String, String> tags = new TreeMap<>();
         if (saves) {
-            SnapshotOwnerElection.addCandidateTag(tags);
+            SnapshotOwnerElection.addCandidateTag(tags, hasCommand);
         }
         return new MembershipView.Peer("", name, "10.0.0.1", true, 8300, state, tags, new TreeMap<>());
     }
@@ -31,5 +35,19 @@ class SnapshotOwnerElectionTest {
                 .extracting(MembershipView.Peer::name)
                 .containsExactly("c");
         assertThat(SnapshotOwnerElection.isOwner(List.of(), "c")).isFalse();
+    }
+
+    @Test
+    void prefersCandidateWithCommandWhileOneIsAlive() {
+        var all = List.of(
+                peer("a", State.ALIVE, true),
+                peer("b", State.FAILED, true, /* hasCommand= */ true),
+                peer("d", State.ALIVE, true, /* hasCommand= */ true),
+                peer("c", State.ALIVE, true, /* hasCommand= */ true));
+        assertThat(all)
+                .filteredOn(peer -> SnapshotOwnerElection.isOwner(all, peer.name()))
+                .extracting(MembershipView.Peer::name)
+                .containsExactly("c");
+        assertThat(SnapshotOwnerElection.isOwner(all.subList(0, 2), "a")).isTrue();
     }
 }
