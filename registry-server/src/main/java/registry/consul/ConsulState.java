@@ -137,7 +137,7 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
      * internal data is skipped without being counted.
      *
      * @param datacenter the datacenter to assign to nodes that have no datacenter
-     * @throws IOException if the data is unreadable or too large for the heap
+     * @throws IOException if the data is unreadable, is too large for the heap, or has {@link InvalidKeys}
      */
     default Imported convert(String datacenter) throws IOException {
         requireEnoughHeap(bytes(), Runtime.getRuntime().maxMemory());

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.exc.MismatchedInputException;
 import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.BinaryNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import java.util.Map;
@@ -75,7 +76,23 @@ final class ConsulStructMapper {
         if (entry instanceof ObjectNode row && row.path("Session").isTextual()) {
             row.put("Session", Keys.fold(row.path("Session").asText()));
         }
+        String escapedKey = null;
+        if (entry instanceof ObjectNode row && row.path("Key") instanceof BinaryNode key) {
+            // The mapper would replace the escapes.
+            escapedKey = InvalidKeys.escape(key.binaryValue());
+            row.put("Key", "");
+        }
         KvPair pair = record(entry, KvPair.class);
+        if (escapedKey != null) {
+            pair = new KvPair(
+                    pair.lockIndex(),
+                    escapedKey,
+                    pair.flags(),
+                    pair.value(),
+                    pair.session(),
+                    pair.createIndex(),
+                    pair.modifyIndex());
+        }
         if (pair.value() != null && pair.value().length == 0) {
             pair = pair.withoutValue();
         }

@@ -112,13 +112,17 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
     /**
      * Finishes the replay and returns the final state. This method restarts session TTLs, deletes expired tokens,
      * schedules the expiry of the remaining tokens, and deletes binding rules whose auth method does not exist.
+     *
+     * @throws IOException if the state has {@link InvalidKeys}
      */
-    State finish() {
+    State finish() throws IOException {
+        InvalidKeys.requireNone(state);
         // Use a single command, because a further one would bring each deadline STEP_MILLIS closer.
         List<Op<?>> steps = List.of(
                 new SessionOp.ResetTtls(0),
                 AclImporter.restartExpiry(Instant.now()),
-                AuthMethodImporter.deleteOrphanedRules());
+                AuthMethodImporter.deleteOrphanedRules(),
+                (Op<Boolean>) InvalidKeys::forgetDeleted);
         apply(state.index() + 1, AclImporter.all(steps));
         return state;
     }

@@ -1,6 +1,7 @@
 package registry.consul;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.time.Instant;
@@ -91,6 +92,26 @@ class RaftLogReplayerTest {
         assertThat(CatalogTable.checksOn(replayer.finish(), "n"))
                 .extracting(imported -> imported.output() + imported.notes())
                 .containsExactly("\uFFFDx");
+        assertThat(skipped).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void failsUntilEveryKeyWithInvalidUtf8IsDeleted(boolean inTxn) throws IOException {
+        byte[] first = {'a', '/', (byte) 0xe8};
+        byte[] second = {'a', '/', (byte) 0xe9};
+        replayKv(inTxn, "set", Map.of("Key", first));
+        replayKv(inTxn, "set", Map.of("Key", second));
+        // In UTF-16, this character ends with the surrogate that escapes the byte 0xe9.
+        replayKv(inTxn, "set", Map.of("Key", "\uFFFD📩"));
+        replayKv(inTxn, "delete", Map.of("Key", first));
+        assertThatThrownBy(replayer::finish).hasMessageContaining("(1 in total): /v1/kv/a/%E9. Rename");
+
+        replayKv(inTxn, "delete-tree", Map.of("Key", "a/"));
+
+        State state = replayer.finish();
+        assertThat(state.table(KvTable.PAIRS).rows()).containsOnlyKeys("\uFFFD📩");
+        assertThat(state.table(KvTable.TOMBSTONES).rows().keySet()).isSubsetOf("a/");
         assertThat(skipped).isEmpty();
     }
 

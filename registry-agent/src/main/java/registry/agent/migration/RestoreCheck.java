@@ -13,6 +13,7 @@ import registry.agent.token.AgentTokens;
 import registry.common.encryption.Keyring;
 import registry.common.os.DurableFiles;
 import registry.consul.ConsulState;
+import registry.consul.InvalidKeys;
 
 /** The part of the {@link MigrationCheck} that verifies that a server can get Consul's cluster state. */
 record RestoreCheck(AgentConfig config, Collection<String> warnings, Collection<String> rejected) {
@@ -24,6 +25,9 @@ record RestoreCheck(AgentConfig config, Collection<String> warnings, Collection<
      */
     void run(@Nullable Path dataDir) throws IOException {
         boolean needsRestore = config.server().bootstrapExpect() != 1 || (dataDir != null && !checkImport(dataDir));
+        if (dataDir != null && ConsulState.isAt(dataDir)) {
+            InvalidKeys.findError(dataDir).ifPresent(rejected::add);
+        }
         if (needsRestore && config.acl().server().enabled()) {
             checkToken(dataDir);
         }
