@@ -14,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -212,6 +213,7 @@ public final class ConfigLoader {
         try {
             if (config != null) {
                 loadTlsFiles(config);
+                findConstraintViolation(config).ifPresent(loader.warnings::add);
             }
         } catch (IOException e) {
             // The agent may run on another host, as another user or in another directory.
@@ -229,12 +231,25 @@ public final class ConfigLoader {
         }
     }
 
+    /** Returns an error if peers that verify this agent's certificate against the same CAs would reject its names. */
+    private static Optional<String> findConstraintViolation(AgentConfig config) throws IOException {
+        if (!config.rpcTls().verifyIncoming() && !config.rpcTls().verifyOutgoing()) {
+            return Optional.empty();
+        }
+        return config.rpcTls()
+                .files()
+                .findConstraintViolation()
+                .map(violation -> violation + ". Other agents reject this certificate. Issue one without that name");
+    }
+
     /** Validates everything that an agent loads from {@code sources}, including its TLS files. */
     public static Validation validate(ConfigSources sources) {
         try {
             LoadedConfig loaded = load(sources);
             loadTlsFiles(loaded.config());
-            return new Validation(loaded.errors(), loaded.warnings(), loaded.config());
+            var errors = new ArrayList<>(loaded.errors());
+            findConstraintViolation(loaded.config()).ifPresent(errors::add);
+            return new Validation(errors, loaded.warnings(), loaded.config());
         } catch (ConfigException | IOException e) {
             return new Validation(List.of(String.valueOf(e.getMessage())), List.of(), null);
         }

@@ -14,13 +14,17 @@ import java.security.KeyStore;
 import java.security.KeyStore.PasswordProtection;
 import java.security.KeyStore.PrivateKeyEntry;
 import java.security.SecureRandom;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
+import registry.cli.terminal.CommandException;
 import registry.common.tls.Der;
+import registry.common.tls.NameConstraints;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
 
@@ -33,7 +37,6 @@ import registry.common.tls.TlsFiles;
 record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
     // The object identifiers of extensions, and the DER tags of their fields (RFC 5280, sections 4.2.1.6 and 4.2.1.10).
     private static final String SUBJECT_ALT_NAME_OID = "2.5.29.17";
-    private static final String NAME_CONSTRAINTS_OID = "2.5.29.30";
     private static final int DNS_NAME = 0x82;
     private static final int IP_ADDRESS = 0x87;
     private static final int PERMITTED_SUBTREES = 0xa0;
@@ -53,7 +56,7 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
             for (String domain : domains) {
                 permitted.writeBytes(Der.element(Der.SEQUENCE, dnsName(domain)));
             }
-            extensions.add(NAME_CONSTRAINTS_OID + ":critical="
+            extensions.add(NameConstraints.OID + ":critical="
                     + HexFormat.of()
                             .formatHex(Der.element(
                                     Der.SEQUENCE, Der.element(PERMITTED_SUBTREES, permitted.toByteArray()))));
@@ -84,6 +87,7 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
      * @param names the DNS names of the certificate; the first is also the subject's common name
      * @param addresses the IP addresses of the certificate
      * @param uses the extended key usages, in keytool's syntax
+     * @throws CommandException if the CA's name constraints exclude a name or an address
      */
     PrivateKeyEntry issue(List<String> names, List<String> addresses, String uses, Duration validity)
             throws GeneralSecurityException, IOException, InterruptedException {
@@ -95,7 +99,7 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
             alternatives.writeBytes(
                     Der.element(IP_ADDRESS, InetAddress.getByName(address).getAddress()));
         }
-        return generate(
+        PrivateKeyEntry issued = generate(
                 directory,
                 keyEntry,
                 "CN=\"%s\"".formatted(names.getFirst()),
@@ -107,6 +111,13 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
                 // may contain underscores, and keytool rejects underscores in DNS names.
                 SUBJECT_ALT_NAME_OID + "="
                         + HexFormat.of().formatHex(Der.element(Der.SEQUENCE, alternatives.toByteArray())));
+        Optional<String> violation = NameConstraints.findViolation(
+                List.of((X509Certificate) keyEntry.getCertificate()), (X509Certificate) issued.getCertificate());
+        if (violation.isPresent()) {
+            throw new CommandException(
+                    "Peers would reject the certificate: " + violation.get() + ". Omit that name, or use another CA");
+        }
+        return issued;
     }
 
     private static byte[] dnsName(String name) throws IOException {

@@ -97,6 +97,10 @@ class TlsCommandsTest {
         assertThat(authority.toString())
                 .containsSubsequence("Permitted", "DNSName: e", "DNSName: d", "DNSName: localhost")
                 .containsPattern("(?s)Permitted(?!.*DNSName: \\s)");
+
+        assertThatThrownBy(() -> cert("-server", "-domain=d", "-additional-dnsname=www.f"))
+                .hasMessageContaining("do not permit the name www.f");
+        assertThat(cert("-server", "-domain=d", "-additional-dnsname=www.e")).contains("dc1-server-d-0.pem");
     }
 
     @Test

@@ -12,6 +12,7 @@ import java.security.PrivateKey;
 import java.security.Signature;
 import java.security.SignatureException;
 import java.security.cert.Certificate;
+import java.security.cert.PKIXBuilderParameters;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -22,6 +23,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
+import javax.net.ssl.CertPathTrustManagerParameters;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
@@ -171,6 +173,28 @@ public record TlsFiles(
     }
 
     /**
+     * Returns an error message if the name constraints of the trusted CAs exclude the local certificate.
+     *
+     * @throws IOException if a file is invalid
+     */
+    public Optional<String> findConstraintViolation() throws IOException {
+        List<X509Certificate> authorities = authorities();
+        if (certificate == null || key == null || authorities.stream().noneMatch(NameConstraints::isConstrained)) {
+            return Optional.empty();
+        }
+        try {
+            Certificate[] chain = loadKeyPair(certificate, key).getCertificateChain();
+            List<X509Certificate> roots = Stream.of(chain)
+                    .flatMap(each -> NameConstraints.issuersOf((X509Certificate) each, authorities).stream())
+                    .toList();
+            return NameConstraints.findViolation(roots, (X509Certificate) chain[0])
+                    .map(violation -> certificate + ": " + violation);
+        } catch (GeneralSecurityException e) {
+            throw new IOException(certificate + ": " + e.getMessage(), e);
+        }
+    }
+
+    /**
      * Loads a certificate chain and its private key. The certificates in the file may be in any order. The chain starts
      * with the first one that matches the key.
      *
@@ -238,7 +262,14 @@ public record TlsFiles(
             return new TrustManager[] {new TrustAllManager()};
         }
         var managers = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-        managers.init(trust == Trust.CA || ca != null ? storeOf(authorities) : systemStore());
+        if (authorities.stream().anyMatch(NameConstraints::isConstrained)) {
+            var parameters = new PKIXBuilderParameters(storeOf(authorities), null);
+            parameters.setRevocationEnabled(false);
+            parameters.addCertPathChecker(new NameConstraints(authorities));
+            managers.init(new CertPathTrustManagerParameters(parameters));
+        } else {
+            managers.init(trust == Trust.CA || ca != null ? storeOf(authorities) : systemStore());
+        }
         var standard = (X509ExtendedTrustManager) managers.getTrustManagers()[0];
         if (trust == Trust.CA) {
             return new TrustManager[] {standard};

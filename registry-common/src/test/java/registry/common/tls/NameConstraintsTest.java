@@ -1,0 +1,102 @@
+package registry.common.tls;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLEngineResult.HandshakeStatus;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import registry.testsupport.OpenSsl;
+
+/** Tests handshakes with peers whose root CA has name constraints. */
+@Tag("verify")
+class NameConstraintsTest {
+    @TempDir
+    private static Path directory;
+
+    private static OpenSsl openSsl;
+
+    @BeforeAll
+    static void issueAuthorities() throws IOException {
+        openSsl = new OpenSsl(directory);
+        openSsl.issue(
+                "root",
+                "root",
+                "/CN=Root",
+                OpenSsl.CA,
+                "nameConstraints=critical,permitted;DNS:consul,permitted;IP:10.0.0.0/255.0.0.0,excluded;DNS:dc9.consul");
+        openSsl.issue("middle", "root", "/CN=ca.example.com", OpenSsl.CA);
+        openSsl.issue("free", "free", "/CN=Free", OpenSsl.CA);
+        // This CA permits the empty DNS name.
+        openSsl.issue("blank", "blank", "/CN=Blank", OpenSsl.CA, "nameConstraints=critical,DER:3006a00430028200");
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "root   | a           | DNS:server.dc1.consul,IP:10.1.2.3 |",
+                "middle | a.example   | DNS:*.eu_west.CONSUL              |",
+                "root   | alice       | email:alice@example.com           |",
+                "free   | a           | DNS:example.com                   |",
+                "blank  | a           | DNS:example.com                   |",
+                "root   | a           | DNS:a.consul,DNS:example.com      | example.com",
+                "middle | a           | DNS:notconsul                     | notconsul",
+                "root   | a           | DNS:server.dc9.consul             | server.dc9.consul",
+                "root   | a           | DNS:a.consul,IP:192.0.2.1         | 192.0.2.1",
+                "root   | example.com | IP:10.1.2.3                       | example.com",
+            })
+    void acceptsOnlyNamesThatTheRootPermits(String issuer, String commonName, String names, String rejected)
+            throws IOException {
+        openSsl.issue("leaf", issuer, "/CN=" + commonName, "subjectAltName=" + names);
+        var files = new TlsFiles(
+                new TlsFile("ca_file", openSsl.concatenate("ca.pem", "root free blank")),
+                new TlsFile("cert_file", openSsl.concatenate("chain.pem", "leaf " + issuer)),
+                new TlsFile("key_file", directory.resolve("leaf.key")));
+
+        if (rejected == null) {
+            handshake(files, TlsFiles.Trust.CA_OR_SYSTEM, TlsFiles.Trust.CA);
+            assertThat(files.findConstraintViolation()).isEmpty();
+        } else {
+            String error = "do not permit the name " + rejected;
+            assertThatThrownBy(() -> handshake(files, TlsFiles.Trust.CA_OR_SYSTEM, TlsFiles.Trust.ANY))
+                    .hasMessageContaining(error);
+            assertThatThrownBy(() -> handshake(files, TlsFiles.Trust.ANY, TlsFiles.Trust.CA))
+                    .hasMessageContaining(error);
+            assertThat(files.findConstraintViolation().orElseThrow()).contains("cert_file", error);
+        }
+    }
+
+    private static void handshake(TlsFiles files, TlsFiles.Trust clientTrust, TlsFiles.Trust serverTrust)
+            throws IOException {
+        SSLEngine client = files.load(clientTrust).context().createSSLEngine();
+        SSLEngine server = files.load(serverTrust).context().createSSLEngine();
+        client.setUseClientMode(true);
+        server.setUseClientMode(false);
+        server.setNeedClientAuth(true);
+        ByteBuffer toServer = ByteBuffer.allocate(1 << 16);
+        ByteBuffer toClient = ByteBuffer.allocate(1 << 16);
+        client.beginHandshake();
+        server.beginHandshake();
+        while (server.getHandshakeStatus() != HandshakeStatus.NOT_HANDSHAKING) {
+            step(client, toClient, toServer);
+            step(server, toServer, toClient);
+        }
+    }
+
+    private static void step(SSLEngine engine, ByteBuffer in, ByteBuffer out) throws IOException {
+        engine.wrap(ByteBuffer.allocate(0), out);
+        engine.unwrap(in.flip(), ByteBuffer.allocate(1 << 16));
+        in.compact();
+        for (Runnable task; (task = engine.getDelegatedTask()) != null; ) {
+            task.run();
+        }
+    }
+}
