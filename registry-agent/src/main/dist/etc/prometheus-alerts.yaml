@@ -39,7 +39,7 @@ groups:
         annotations:
           summary: The number of live servers has dropped within the last hour.
           description: 'Number of servers that are alive in {{ $labels.datacenter }}: {{ $value }}. If you removed a server deliberately, this alert resolves within an hour.'
-          runbook_url: file:///usr/share/doc/registry-agent/docs/guides/servers.md#replace-a-failed-server
+          runbook_url: file:///usr/share/doc/registry-agent/docs/guides/troubleshooting.md#an-agent-is-unreachable
 
       - alert: RegistryServerUnhealthy
         expr: consul_autopilot_healthy == 0 unless consul_server_isLeader == 0
@@ -49,7 +49,7 @@ groups:
         annotations:
           summary: Autopilot reports an unhealthy server.
           description: The leader {{ $labels.instance }} reports an unhealthy server. Run `registry operator autopilot state` to identify it.
-          runbook_url: file:///usr/share/doc/registry-agent/docs/guides/servers.md#replace-a-failed-server
+          runbook_url: file:///usr/share/doc/registry-agent/docs/guides/troubleshooting.md#an-agent-is-unreachable
 
       - alert: RegistryAgentDown
         expr: up{job="registry"} == 0
