@@ -8,6 +8,7 @@ const sections = {
     'Quick start': 'getting-started/quick-start',
     'Run a cluster on one host': 'getting-started/local-cluster',
     'Install': 'getting-started/install',
+    'Balance a service on three hosts': 'getting-started/three-hosts',
     'Deploy a five-host cluster': 'getting-started/cluster',
   },
   'Concepts': {

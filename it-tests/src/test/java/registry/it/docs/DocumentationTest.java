@@ -57,13 +57,14 @@ final class DocumentationTest {
     private static final String STRING_CONCATENATION = "\" \\+ \"";
 
     /**
-     * The pages whose commands are run by a dedicated test: {@code TutorialsIT}, {@code MigrationGuideIT} or
-     * {@code dev/test/packages-test.sh}.
+     * The pages whose commands are run by a dedicated test: {@code TutorialsIT}, {@code ThreeHostTutorialIT},
+     * {@code MigrationGuideIT} or {@code dev/test/packages-test.sh}.
      */
     private static final List<String> PAGES_WITH_OWN_TEST = List.of(
             "getting-started/quick-start.md",
             "getting-started/local-cluster.md",
             "getting-started/install.md",
+            "getting-started/three-hosts.md",
             "getting-started/cluster.md",
             "guides/upgrade.md",
             "guides/migrate-from-consul.md",
