@@ -117,8 +117,9 @@ const sections = {
   'Internals': {
     'Architecture': 'internals/architecture',
     'Code map': 'internals/where',
-    'Add a feature': 'internals/adding-a-feature',
+    'Extend the code': 'internals/adding-a-feature',
     'Testing': 'internals/testing',
+    'Publish a release': 'internals/releasing',
     'Replicated state': 'internals/state',
     'Raft and server membership': 'internals/consensus',
     'Cluster identity': 'internals/cluster-identity',
