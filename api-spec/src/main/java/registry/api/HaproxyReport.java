@@ -188,6 +188,8 @@ public record HaproxyReport(
      * @param succeeding whether there is evidence that clients are served: the latest requests have succeeded, or the
      *     servers were replaced after failures. It is false after a restart, and stays false when failures merely
      *     expire.
+     * @param excluded the instances that the backend selects, but that are unhealthy or are standbys of a single
+     *     writer. Each has the form {@code NODE/ID}.
      */
     @JsonNaming(LowerCamelCaseStrategy.class)
     public record Backend(
@@ -216,6 +218,7 @@ public record HaproxyReport(
             List<String> failingServers,
             List<Difference> differences,
             List<Server> servers,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> excluded,
             List<Route> routes) {
         public Backend {
             failureImpact = Objects.requireNonNullElse(failureImpact, Impact.NONE);
@@ -284,6 +287,7 @@ public record HaproxyReport(
                     failingServers,
                     differences,
                     servers,
+                    excluded,
                     routes);
         }
 
@@ -321,6 +325,7 @@ public record HaproxyReport(
             public List<String> failingServers = List.of();
             public List<Difference> differences = List.of();
             public List<Server> servers = List.of();
+            public List<String> excluded = List.of();
             public List<Route> routes = List.of();
 
             private Builder() {}
@@ -352,6 +357,7 @@ public record HaproxyReport(
                         failingServers,
                         differences,
                         servers,
+                        excluded,
                         routes);
             }
         }

@@ -58,7 +58,8 @@ final class ControllerReloadTest extends ControllerFixture {
                 var instance = new DesiredServer(new Endpoint(InetAddress.getLoopbackAddress(), port), 1, false, "n/w");
                 desired.applyResponse(
                         edited.services().getFirst(),
-                        new HealthResponse(List.of(instance), Set.of(), Set.of(), Set.of(), Set.of(), List.of()),
+                        new HealthResponse(
+                                List.of(instance), Set.of(), Set.of(), Set.of(), Set.of(), List.of(), List.of()),
                         port);
                 reconciler.wake();
                 clock.advance(elapsed);

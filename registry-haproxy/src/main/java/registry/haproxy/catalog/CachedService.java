@@ -78,6 +78,7 @@ final class CachedService {
     private final boolean restored;
     private Map<Endpoint, KnownInstance> known = new LinkedHashMap<>();
     private List<SkippedInstance> skipped = List.of();
+    private List<String> excluded = List.of();
     private Set<String> unresolved = Set.of();
     private Set<Endpoint> critical = Set.of();
 
@@ -209,6 +210,7 @@ final class CachedService {
         lastResponseAt = now;
         error = null;
         skipped = response.skipped();
+        excluded = response.excluded();
         unresolved = response.unresolved();
         critical = response.critical();
 
@@ -375,6 +377,7 @@ final class CachedService {
                 Set.copyOf(drained),
                 config.retention().dropsCritical() ? critical : Set.of(),
                 skipped,
+                excluded,
                 unresolved,
                 lastResponseAt,
                 reason,

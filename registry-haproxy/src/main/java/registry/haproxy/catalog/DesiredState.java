@@ -80,6 +80,7 @@ public final class DesiredState {
      * @param instances the instances to serve, with their registered weights
      * @param expired the addresses of the instances in maintenance whose drain time has passed
      * @param barred the addresses of the critical instances, if they must not even bridge the gap to a successor
+     * @param excluded see {@link registry.api.HaproxyReport.Backend#excluded}
      * @param unresolved the host names whose last lookup failed
      * @param lastResponseAt the time of the last response, or null if there has been none since startup
      * @param error the error of the last query, or a warning that the registry may have lost data. Null if neither
@@ -95,6 +96,7 @@ public final class DesiredState {
             Set<Endpoint> expired,
             Set<Endpoint> barred,
             List<SkippedInstance> skipped,
+            List<String> excluded,
             Set<String> unresolved,
             @Nullable Instant lastResponseAt,
             @Nullable String error,
@@ -108,6 +110,7 @@ public final class DesiredState {
                     expired,
                     barred,
                     skipped,
+                    excluded,
                     unresolved,
                     lastResponseAt,
                     error,

@@ -59,7 +59,7 @@ public final class ReportPublisher implements AutoCloseable {
      * The per-service fields that may be omitted from the published report to limit its size. The web UI needs them
      * only for its traffic view.
      */
-    private static final List<String> DETAILS = List.of("servers", "routes");
+    private static final List<String> DETAILS = List.of("servers", "excluded", "routes");
 
     /**
      * The maximum combined size of the {@link #DETAILS} fields of all services. It is a quarter of the default maximum

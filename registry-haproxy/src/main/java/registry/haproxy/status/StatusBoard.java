@@ -239,6 +239,7 @@ public final class StatusBoard {
             b.failingServers = failingServers;
             b.differences = comparison.differences();
             b.servers = comparison.servers();
+            b.excluded = view.excluded();
             b.routes = routes;
         });
     }

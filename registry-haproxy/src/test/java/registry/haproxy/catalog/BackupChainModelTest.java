@@ -122,6 +122,7 @@ class BackupChainModelTest {
                 state == State.CRITICAL ? own : Set.of(),
                 Set.of(),
                 Set.of(),
+                List.of(),
                 List.of());
     }
 }

@@ -210,6 +210,7 @@ class CachedServiceModelTest {
                 endpoints(states, State.CRITICAL::equals),
                 Set.of(),
                 endpoints(states, State.UNSELECTED::equals),
+                List.of(),
                 List.of());
     }
 

@@ -24,7 +24,7 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
 class DesiredStateTest {
     private static final URI AGENT = URI.create("http://127.0.0.1:8500");
     private static final HealthResponse NONE =
-            new HealthResponse(List.of(), Set.of(), Set.of(), Set.of(), Set.of(), List.of());
+            new HealthResponse(List.of(), Set.of(), Set.of(), Set.of(), Set.of(), List.of(), List.of());
 
     @TempDir
     private Path directory;
@@ -49,6 +49,7 @@ class DesiredStateTest {
                 Set.of(),
                 Set.of(),
                 Set.of(),
+                List.of(),
                 List.of());
     }
 
@@ -99,7 +100,7 @@ class DesiredStateTest {
         ServiceConfig service = service(settings);
         ServiceConfig keeping = service("on_empty: keep");
         Set<Endpoint> both = failing(1, 2).failing();
-        var critical = new HealthResponse(List.of(), both, both, Set.of(), Set.of(), List.of());
+        var critical = new HealthResponse(List.of(), both, both, Set.of(), Set.of(), List.of(), List.of());
         DesiredState state = open();
         state.applyResponse(service, passing(1), 7);
         state.applyResponse(service, critical, 8);
@@ -274,10 +275,13 @@ class DesiredStateTest {
                 passing(1).instances().getFirst(),
                 passing(2).instances().getFirst(),
                 passing(3).instances().getFirst());
-        state.applyResponse(service, new HealthResponse(all, Set.of(), Set.of(), Set.of(), Set.of(), List.of()), 7);
+        state.applyResponse(
+                service, new HealthResponse(all, Set.of(), Set.of(), Set.of(), Set.of(), List.of(), List.of()), 7);
         clock.advance(Duration.ofSeconds(11));
         state.applyResponse(
-                service, new HealthResponse(all.subList(0, 2), Set.of(), Set.of(), Set.of(), Set.of(), List.of()), 7);
+                service,
+                new HealthResponse(all.subList(0, 2), Set.of(), Set.of(), Set.of(), Set.of(), List.of(), List.of()),
+                7);
         clock.advance(Duration.ofSeconds(11));
         state.applyResponse(service, passing(2), 7);
         assertThat(state.instances(service)).contains(passing(2).instances());
@@ -292,7 +296,7 @@ class DesiredStateTest {
         for (int lastOctet : lastOctets) {
             failing.add(passing(lastOctet).instances().getFirst().endpoint());
         }
-        return new HealthResponse(List.of(), failing, Set.of(), Set.of(), Set.of(), List.of());
+        return new HealthResponse(List.of(), failing, Set.of(), Set.of(), Set.of(), List.of(), List.of());
     }
 
     @Test
@@ -494,6 +498,7 @@ class DesiredStateTest {
                 Set.of(),
                 Set.of(),
                 Set.of(),
+                List.of(),
                 List.of());
     }
 }

@@ -71,6 +71,23 @@ class HealthResponseTest {
     }
 
     @Test
+    void excludesOnlySelectedInstancesThatAreUnhealthyOrStandbys() throws IOException {
+        String rest = ",\"Meta\":{\"color\":\"%s\"}},\"Checks\":[{\"CheckID\":\"c\",\"Status\":\"%s\"}]";
+        String[] entries = {
+            entry("a", "10.0.0.1", "80", rest.formatted("green", "passing")),
+            entry("b", "10.0.0.2", "80", rest.formatted("green", "passing")),
+            entry("failed", "10.0.0.3", "80", rest.formatted("green", "critical")),
+            entry("invalid", "10.0.0.4", "0", rest.formatted("green", "passing")),
+            entry("other", "10.0.0.5", "80", rest.formatted("blue", "critical"))
+        };
+
+        assertThat(parse("meta: {color: green}", entries).excluded()).containsExactly("n1/failed");
+        assertThat(parse("meta: {color: green}\nsingle_writer: true", entries).excluded())
+                .hasSize(2)
+                .endsWith("n1/failed");
+    }
+
+    @Test
     void prefersServiceAddressToNodeAddress() throws IOException {
         HealthResponse response = parse("", plain("a", "", "80"), plain("b", "::1", "81"));
         assertThat(response.instances())

@@ -169,6 +169,7 @@ abstract class PlanSimulation {
                 Set.of(),
                 Set.of(),
                 List.of(),
+                List.of(),
                 Set.of(),
                 lastResponseAt,
                 isKnown ? null : "refused",

@@ -157,7 +157,9 @@ final class PublishRulesModelTest {
                         .map(endpoint -> new DesiredServer(endpoint, 1, false, "n/i"))
                         .toList();
                 desired.applyResponse(
-                        backend, new HealthResponse(servers, Set.of(), Set.of(), Set.of(), Set.of(), List.of()), 1);
+                        backend,
+                        new HealthResponse(servers, Set.of(), Set.of(), Set.of(), Set.of(), List.of(), List.of()),
+                        1);
             }
             clock.advance(Duration.ofSeconds(5));
         }

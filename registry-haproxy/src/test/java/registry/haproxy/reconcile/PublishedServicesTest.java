@@ -89,7 +89,7 @@ class PublishedServicesTest {
         var server = new DesiredServer(new Endpoint(InetAddress.ofLiteral("::1"), 1), 1, false, "");
         desired.applyResponse(
                 served.services().getFirst(),
-                new HealthResponse(List.of(server), Set.of(), Set.of(), Set.of(), Set.of(), List.of()),
+                new HealthResponse(List.of(server), Set.of(), Set.of(), Set.of(), Set.of(), List.of(), List.of()),
                 1);
         // The catalog no longer lists "a", but HAProxy still serves its instances.
         assertThat(list("A")).containsExactly("web:public:NAME.org:a");

@@ -111,7 +111,9 @@ class ReconcilerTest {
                 .findFirst()
                 .orElseThrow();
         desired.applyResponse(
-                service, new HealthResponse(instances, Set.of(), Set.of(), Set.of(), Set.of(), List.of()), 1);
+                service,
+                new HealthResponse(instances, Set.of(), Set.of(), Set.of(), Set.of(), List.of(), List.of()),
+                1);
     }
 
     @Test
@@ -232,7 +234,7 @@ class ReconcilerTest {
         var endpoint = new Endpoint(InetAddress.ofLiteral("10.0.0.1"), 80);
         desired.applyResponse(
                 config.services().getFirst(),
-                new HealthResponse(List.of(), Set.of(endpoint), Set.of(), Set.of(), Set.of(), List.of()),
+                new HealthResponse(List.of(), Set.of(endpoint), Set.of(), Set.of(), Set.of(), List.of(), List.of()),
                 2);
     }
 
@@ -528,7 +530,7 @@ class ReconcilerTest {
         }
         desired.applyResponse(
                 config.services().getFirst(),
-                new HealthResponse(instances, Set.of(), Set.of(), Set.of(), Set.of(), List.of()),
+                new HealthResponse(instances, Set.of(), Set.of(), Set.of(), Set.of(), List.of(), List.of()),
                 1);
         setInstances("b");
         reconcile();

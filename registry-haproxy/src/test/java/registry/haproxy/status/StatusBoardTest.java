@@ -94,7 +94,13 @@ class StatusBoardTest {
             servers.add(new DesiredServer(endpoint(lastOctet), 1, false, "n" + lastOctet + "/web"));
         }
         var response = new HealthResponse(
-                servers, Set.of(), Set.of(), Set.of(), Set.of(), List.of(new SkippedInstance("n0/web", "no address")));
+                servers,
+                Set.of(),
+                Set.of(),
+                Set.of(),
+                Set.of(),
+                List.of(new SkippedInstance("n0/web", "no address")),
+                List.of());
         desired.applyResponse(config.services().getFirst(), response, 1);
         ServiceConfig web = config.services().getFirst();
         var comparison = ServerComparison.of(desired.view(web), slots);

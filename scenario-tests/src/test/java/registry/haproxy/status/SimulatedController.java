@@ -104,6 +104,7 @@ public final class SimulatedController {
                     Set.of(),
                     Set.of(),
                     List.of(),
+                    List.of(),
                     Set.of(),
                     null,
                     null,
