@@ -18,10 +18,12 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.HaproxyReport.Backend;
 import registry.api.HaproxyReport.Difference;
+import registry.api.HealthChange;
 import registry.api.HealthCheck;
 import registry.api.HealthSummary;
 import registry.api.HealthSummary.Advice;
@@ -155,6 +157,9 @@ final class HealthEvaluator {
                 balancer.findProblems(this::isExplained, observed.now())
                         .forEach(each -> problems.add(withInstanceRisks(each, balancer)));
                 balancer.failoverProblem(this::isFailoverReported).ifPresent(problems::add);
+                balancer.failedOver()
+                        .forEach(backend -> nodesCausingFailover(backend)
+                                .forEach(node -> getOrAddImpact(node, impacts).addFailover(balancer, backend)));
             }
             if (balancer.isServing()) {
                 continue;
@@ -342,9 +347,24 @@ final class HealthEvaluator {
     private boolean isFailoverReported(Backend backend) {
         ServiceEvaluator.Service service = services.get(Keys.fold(backend.service()));
         return service == null
+                || !nodesCausingFailover(backend).isEmpty()
                 || (service.kind() != null
                         && service.health().healthy() == 0
                         && !service.symptoms().isEmpty());
+    }
+
+    /** Returns the nodes whose problems alone have left a backend's service without a healthy instance. */
+    private List<String> nodesCausingFailover(Backend backend) {
+        ServiceEvaluator.Service service = services.get(Keys.fold(backend.service()));
+        if (!backend.isLocal()
+                || service == null
+                || service.kind() != null
+                || service.health().healthy() > 0) {
+            return List.of();
+        }
+        return service.departedNode().isEmpty()
+                ? service.failures().stream().map(each -> each.check().node()).toList()
+                : List.of(service.departedNode());
     }
 
     /** The services and HAProxy problems that one failed or departed node explains. */
@@ -352,6 +372,7 @@ final class HealthEvaluator {
         final String node;
         final Map<String, ServiceState> services = new TreeMap<>();
         final List<Problem> haproxy = new ArrayList<>();
+        final Set<String> failovers = new TreeSet<>();
         final List<Symptom> symptoms = new ArrayList<>();
 
         NodeImpact(String node) {
@@ -369,6 +390,11 @@ final class HealthEvaluator {
                     .filter(each ->
                             hasDeparted || (each.outage() && service.byChecks().state() == DOWN))
                     .forEach(symptoms::add);
+        }
+
+        void addFailover(LoadBalancer balancer, Backend backend) {
+            failovers.add(LoadBalancer.describeFailover(backend));
+            symptoms.add(balancer.failoverSymptom(backend));
         }
 
         boolean isEmpty() {
@@ -408,6 +434,10 @@ final class HealthEvaluator {
                 .filter(each -> each == DOWN || (each == FLAPPING && condition.isFlapping()))
                 .forEach(states::add);
         List<String> effects = HealthMessages.effects(condition, impact.services.values());
+        if (!impact.failovers.isEmpty()) {
+            states.add(DEGRADED);
+            effects.add(HealthMessages.joinNames(impact.failovers));
+        }
         for (Problem haproxy : impact.haproxy) {
             states.add(haproxy.state());
             effects.add(haproxy.title());
@@ -438,12 +468,15 @@ final class HealthEvaluator {
                         .toList());
     }
 
-    private static Problem departure(NodeImpact impact, HealthSummary.State health, String detail) {
+    private Problem departure(NodeImpact impact, HealthSummary.State health, String detail) {
+        // The history records the removal of an external node only through its instances.
         Instant since = Stream.concat(
-                        impact.services.values().stream().map(ServiceState::since),
-                        impact.haproxy.stream().map(Problem::since))
+                        Stream.of(history.removalOf(impact.node)),
+                        impact.services.keySet().stream().map(history::registration))
                 .filter(Objects::nonNull)
-                .min(Instant::compareTo)
+                .filter(each -> each.to().isEmpty() && each.node().equalsIgnoreCase(impact.node))
+                .map(HealthChange::time)
+                .max(Instant::compareTo)
                 .orElse(null);
         return Problem.of(Kind.NODE_LEFT, health, impact.node, "Node " + impact.node + " has left the cluster", detail)
                 .withAdvice(

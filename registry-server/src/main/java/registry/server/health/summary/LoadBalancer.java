@@ -162,7 +162,7 @@ record LoadBalancer(
     /**
      * Returns the problem of the backends whose traffic goes to a backup.
      *
-     * @param isReported whether the problem of a local backend's service already reports the failover
+     * @param isReported whether the problem of a service or node already reports the failover of a local backend
      */
     Optional<Problem> failoverProblem(Predicate<Backend> isReported) {
         List<Backend> backends = failedOver()
@@ -171,9 +171,8 @@ record LoadBalancer(
         if (backends.isEmpty()) {
             return Optional.empty();
         }
-        String detail = HealthMessages.joinNames(backends.stream()
-                .map(each -> each.displayName() + HealthMessages.inBackend(each) + " is served by " + each.backup())
-                .toList());
+        String detail = HealthMessages.joinNames(
+                backends.stream().map(LoadBalancer::describeFailover).toList());
         Problem problem = problem(Kind.HAPROXY_FAILED_OVER, DEGRADED, "has failed over to a backup", detail)
                 .withAdvice(CHECK_SELECTION)
                 .withNodes(List.of(node()))
@@ -182,14 +181,18 @@ record LoadBalancer(
         return Optional.of(withTopic(problem, "failover"));
     }
 
+    static String describeFailover(Backend backend) {
+        return backend.displayName() + HealthMessages.inBackend(backend) + " is served by " + backend.backup();
+    }
+
     /** A backend without a generated route can be an idle step in a chain of backups, so it must have had traffic. */
-    private Stream<Backend> failedOver() {
+    Stream<Backend> failedOver() {
         return report.services().stream()
                 .filter(each -> each.hasFailedOver() && !each.awaitsReload() && (each.routed() || each.succeeding()));
     }
 
     /** The risk of a local service joins the notification about its failed instances. */
-    private Symptom failoverSymptom(Backend backend) {
+    Symptom failoverSymptom(Backend backend) {
         return backend.isLocal()
                 ? Symptom.risk(Subject.SERVICE, Keys.fold(backend.service()), "backup:" + backend.key())
                 : symptom(backend, false);

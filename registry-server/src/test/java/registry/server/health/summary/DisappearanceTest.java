@@ -3,6 +3,7 @@ package registry.server.health.summary;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import java.time.Duration;
 import java.time.Instant;
@@ -65,6 +66,42 @@ class DisappearanceTest {
         timeouts = new FailureTimeouts(Duration.ofSeconds(35));
 
         assertThat(summary().problems().getFirst().since()).isEqualTo(byDefault.minusSeconds(30));
+    }
+
+    @Test
+    void departureOfNodeDoesNotStartWithEarlierFailureOfItsService() {
+        register("a", "db", "passing");
+        register("a", "db", "critical");
+        record();
+        Instant failure = summary().problems().getFirst().since();
+        await().until(() -> Instant.now().isAfter(failure.plusMillis(1)));
+
+        removeNode("a");
+
+        assertThat(problems()).containsExactly("node_left down [db]");
+        assertThat(summary().problems().getFirst().since()).isAfter(failure);
+        assertThat(summary().serviceStates().getFirst().since()).isEqualTo(failure);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"failed, node_unreachable", "removed, node_left", "maintenance, node_maintenance"})
+    void problemOfNodeIncludesFailoverOfItsService(String event, String kind) {
+        register("a", "db", "passing");
+        publishBackends("lb", "", true, List.of("""
+                {"key": "db", "service": "db", "routed": true, "backup": "spare"}
+                """));
+        switch (event) {
+            case "failed" -> setNode("a", "critical");
+            case "removed" -> removeNode("a");
+            default -> test.registerAsAgent("""
+                    {"Node": "a", "Address": "x", "Checks": [{"CheckID": "_node_maintenance", "Status": "critical"}]}
+                    """);
+        }
+
+        assertThat(problems()).containsExactly(kind + " degraded [db]");
+        var problem = summary().problems().getFirst();
+        assertThat(problem.detail()).endsWith("db is served by spare");
+        assertThat(problem.symptoms()).extracting(Symptom::part).contains("backup:db");
     }
 
     @Test
