@@ -100,11 +100,15 @@ service {
   }
 }
 EOF
+# Together, these scripts run often enough to be compiled.
+# shellcheck disable=SC2046
+echo "checks = [$(printf '{name = "script%s", args = ["echo"], interval = "1s"},' $(seq 10))]" >"$work/scripts.hcl"
 # The launcher splits JVM options at spaces, which $home may contain.
 ln -s "$home/lib" "$work/lib"
 # An agent compiles the methods in its cache early, at the level that they reached here. Level 2 is cheap to compile and
 # has almost no profiling code. A method that becomes hot is still profiled and compiled by C2.
-agent agent "$http" "-XX:TieredStopAtLevel=2 -XX:AOTCacheOutput=$work/lib/agent.aot" -server -bootstrap-expect 3
+agent agent "$http" "-XX:TieredStopAtLevel=2 -XX:AOTCacheOutput=$work/lib/agent.aot" -server -bootstrap-expect 3 \
+    -config-file "$work/scripts.hcl"
 server=$!
 agent client $((http + 30)) -XX:TieredStopAtLevel=1
 client=$!
@@ -232,7 +236,7 @@ repeat "https://127.0.0.1:$((http + 5))/v1/kv/aot/key" --insecure --http1.1 --no
     set_heap 256m -XX:TieredStopAtLevel=1 -Djdk.reflect.useNativeAccessorOnly=true "-XX:AOTCacheOutput=$work/lib/cli.aot"
     export CONSUL_HTTP_ADDR="127.0.0.1:$http" CONSUL_CACERT="$work/consul-agent-ca.pem"
     exec_java registry.cli.AotTrainingMain "$home/lib/registry-cli.jar" members 'members -format=json' info 'catalog nodes' 'catalog services' \
-        'kv put aot/command' 'kv get aot/command' 'operator raft list-peers' status 'why web' \
+        'kv put aot/command' 'kv get aot/command' 'lock aot/job true' 'operator raft list-peers' status 'why web' \
         "members -http-addr=https://127.0.0.1:$((http + 5))"
 ) >"$work/cli.log" 2>&1 || true
 lead ""

@@ -22,8 +22,9 @@ for cache in agent.aot cli.aot; do
     fi
 done
 
-# The Java runtime determines the oldest usable glibc. Temurin needs 2.17, and Debian 13's JDK needs 2.38.
-glibc=$(grep -rhoaE --include='*.so' --include=java 'GLIBC_2\.[0-9]+' "$home" | sort --version-sort | sed -n '$s/GLIBC_//p')
+# Starting processes needs glibc 2.28 (ADR 10), and the Java runtime may need more. Debian 13's JDK needs 2.38.
+glibc=$({ echo GLIBC_2.28; grep -rhoaE --include='*.so' --include=java 'GLIBC_2\.[0-9]+' "$home"; } \
+    | sort --version-sort | sed -n '$s/GLIBC_//p')
 
 # Prints the jar $1 and the jars on its manifest's class path.
 jars_of() {
