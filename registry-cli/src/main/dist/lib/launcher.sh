@@ -88,12 +88,10 @@ for_java() {
     fi
 }
 
-# Selects the serial collector with a small heap of at most $1. The other arguments are JVM flags, without spaces. A small
-# process can afford to fork, which survives an update of Java; see LaunchMechanism.
+# Selects the serial collector with a small heap of at most $1. The other arguments are JVM flags, without spaces.
 # AOTReplayTraining is off, because compiling the training run's hot methods takes longer than most commands run.
 set_heap() {
-    _registry_jvm_flags="-XX:+UseSerialGC -XX:MaxNewSize=24m -Xmx$1 -Djdk.lang.Process.launchMechanism=FORK
-        -XX:-AOTReplayTraining"
+    _registry_jvm_flags="-XX:+UseSerialGC -XX:MaxNewSize=24m -Xmx$1 -XX:-AOTReplayTraining"
     shift
     _registry_jvm_flags="$_registry_jvm_flags $*"
 }

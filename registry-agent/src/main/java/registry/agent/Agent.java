@@ -51,7 +51,6 @@ import registry.common.acl.Authorizer;
 import registry.common.identity.MembershipView;
 import registry.common.os.AsyncLogStream;
 import registry.common.os.DurableFiles;
-import registry.common.os.LaunchMechanism;
 import registry.common.systemd.SystemdNotifier;
 import registry.common.task.Clock;
 import registry.rpc.ServerClient;
@@ -105,10 +104,6 @@ public final class Agent implements AgentControl, AutoCloseable {
         Signals signals = Signals.installStartupHandlers();
         LoadedConfig loaded = ConfigLoader.load(sources);
         AgentConfig config = loaded.config();
-        // On a server with a large heap, forking would delay requests; see docs/internals/performance.md.
-        if (!config.node().server()) {
-            LaunchMechanism.preferFork();
-        }
         if (config.log().json()) {
             AsyncLogStream.setTransformer(AgentLog::jsonLine);
         }

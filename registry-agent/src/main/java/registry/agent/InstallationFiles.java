@@ -4,6 +4,7 @@ import java.lang.management.ManagementFactory;
 import java.security.GeneralSecurityException;
 import java.util.ResourceBundle;
 import javax.crypto.Cipher;
+import registry.common.os.Libc;
 
 /**
  * The files that libraries and the bundled Java runtime open by path on first use. An upgrade may have moved or removed
@@ -13,6 +14,7 @@ final class InstallationFiles {
     private InstallationFiles() {}
 
     static void preload() {
+        Libc.preload();
         // The resources of the servlet API, for the routes that Javalin serves.
         var _ = ResourceBundle.getBundle("jakarta.servlet.LocalStrings");
         // The native management libraries, for metrics.

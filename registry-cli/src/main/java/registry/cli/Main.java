@@ -280,14 +280,12 @@ public final class Main {
 
     /** Runs a command using this process's standard streams and environment, and returns the exit code. */
     static int run(String[] args) {
-        // The agent must not read its environment yet; see LaunchMechanism.
-        Map<String, String> environment = isAgent(args) ? Map.of() : System.getenv();
         // The launcher script sets these properties.
         var terminal = new Terminal(
                 System.in,
                 System.out,
                 System.err,
-                environment,
+                System.getenv(),
                 Boolean.getBoolean("registry.stdout.tty"),
                 Boolean.getBoolean("registry.stderr.tty"));
         return new Main(terminal, System.getProperty("registry.command", "registry")).run(List.of(args));

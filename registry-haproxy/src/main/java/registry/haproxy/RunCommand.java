@@ -6,6 +6,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.cli.Flags;
 import registry.common.os.AsyncLogStream;
+import registry.common.os.Libc;
 import registry.common.os.SignalHandler;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.InvalidConfigException;
@@ -17,6 +18,7 @@ final class RunCommand {
     private RunCommand() {}
 
     static int run(Flags flags) throws IOException, InterruptedException {
+        Libc.preload();
         var started = new CompletableFuture<HaproxyController>();
         onSignal("HUP", () -> reloadConfig(flags, started.join()));
         onSignal("USR1", () -> log.info("status report: {}", started.join().report()));

@@ -57,8 +57,8 @@ final class WatchedHaproxy implements AutoCloseable {
     /** Waits for the watch's first result, and starts HAProxy. */
     void start() throws IOException {
         eventually().until(() -> !history().isEmpty());
-        haproxy.start(
-                new ProcessBuilder("haproxy", "-W", "-p", "pid", "-f", "haproxy.cfg").directory(directory.toFile()));
+        haproxy.start(new ProcessBuilder(
+                "env", "-C", directory.toString(), "haproxy", "-W", "-p", "pid", "-f", "haproxy.cfg"));
         awaitStatus(200);
     }
 

@@ -268,14 +268,12 @@ final class HostSettingsIT {
 
     /**
      * A script that writes its own environment variables, resource limits and signal masks to a file. It omits the
-     * variables that the shell itself sets, such as {@code PWD}. It also omits signal 33, which glibc reserves and
-     * handles differently in {@code fork} and {@code posix_spawn}.
+     * variables that the shell itself sets, such as {@code PWD}.
      */
     private static final String PROBE = """
             #!/bin/sh
             { env | grep -Ev '^(_|PWD|OLDPWD|SHLVL)=' | sort
-              ulimit -Sa; nice; cat /proc/self/oom_score_adj; grep ^SigBlk /proc/self/status
-              printf 'SigIgn: %x\\n' $((0x$(grep ^SigIgn /proc/self/status | cut -f2) & ~(1 << 32))); } >"$1.new"
+              ulimit -Sa; nice; cat /proc/self/oom_score_adj; grep -E '^Sig(Blk|Ign)' /proc/self/status; } >"$1.new"
             mv "$1.new" "$1"
             """;
 

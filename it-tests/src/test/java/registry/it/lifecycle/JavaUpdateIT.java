@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -34,23 +36,6 @@ final class JavaUpdateIT {
             done
             """;
 
-    /**
-     * Loading these must not read an environment variable, because that would fix the mechanism for starting processes
-     * before the agent has chosen it.
-     */
-    private static final String OTHER_DEFINITIONS = """
-            advertise_addr = "{{ GetAllInterfaces | include \\"network\\" \\"127.0.0.1/32\\" | attr \\"address\\" }}"
-            checks = [
-              {name = "docker", docker_container_id = "x", args = ["true"], interval = "1h"},
-              {name = "http", http = "https://127.0.0.1:1/", interval = "1h"},
-              {name = "grpc", grpc = "127.0.0.1:1", grpc_use_tls = true, interval = "1h"},
-              {name = "h2ping", h2ping = "127.0.0.1:1", interval = "1h"},
-              {name = "tcp", tcp = "127.0.0.1:1", interval = "1h"},
-              {name = "udp", udp = "127.0.0.1:1", interval = "1h"},
-            ]
-            watches = [{type = "health", handler_type = "http", http_handler_config {path = "https://127.0.0.1:1/"}}]
-            """;
-
     private static final String HAPROXY_CONFIG = """
             agents: [http://%s]
             data_dir: data
@@ -66,34 +51,29 @@ final class JavaUpdateIT {
 
     @Test
     @RequiresPrograms("haproxy")
-    void clientAgentAndControllerKeepStartingProcessesButServerDoesNot() throws Exception {
+    void agentControllerAndLockStartProcessesAfterJavaIsRemoved() throws Exception {
         sh(COPY_RUNTIME, Path.of(System.getProperty("java.home")), runtime);
         Path runs = Files.createFile(directory.resolve("runs"));
-        try (AgentProcess server = agentWithScript("true").start();
-                AgentProcess client = agentWithScript("echo >>" + runs)
-                        .with("server", false)
-                        .without("bootstrap_expect")
-                        .arguments("-hcl", OTHER_DEFINITIONS)
-                        .prepare()) {
-            client.spawn();
-            Process controller = startController(server);
+        try (AgentProcess agent = agentWithScript("echo >>" + runs).start()) {
+            agent.put("/v1/session/create", "{\"LockDelay\": \"0s\"}");
+            String holder = sessions(agent).at("/0/ID").asText();
+            agent.put("/v1/kv/job/.lock?flags=3304740253564472344&acquire=" + holder, "");
+            Process lock = start(Launcher.registry(), "lock", "-http-addr=" + agent.http(), "job", "true");
+            Process controller = startController(agent);
             try {
-                await().untilAsserted(
-                                () -> assertThat(runs).as(client.logTail()).isNotEmptyFile());
-                await().until(() -> server.get("/v1/agent/checks").text().contains("passing"));
+                await().until(() -> sessions(agent).size() == 2);
                 await().until(() -> log().contains("started HAProxy"));
 
-                // The helper of another Java version exits with an error, too.
-                Path helper = runtime.resolve("lib/jspawnhelper");
-                Files.delete(helper);
-                Files.createSymbolicLink(helper, Path.of("/bin/false"));
+                sh("rm -r \"$1/bin\" \"$2/lib\"", runtime, runtime);
 
                 long before = Files.size(runs);
                 await().until(() -> Files.size(runs) >= before + 2);
                 controller.descendants().toList().forEach(ProcessHandle::destroyForcibly);
                 await().until(() -> log().split("started HAProxy", -1).length > 2);
-                await().until(() -> server.get("/v1/agent/checks").text().contains("critical"));
+                agent.put("/v1/session/destroy/" + holder, "");
+                assertThat(lock.waitFor()).as(log()).isZero();
             } finally {
+                lock.destroy();
                 controller.destroy();
                 controller.waitFor();
             }
@@ -143,6 +123,10 @@ final class JavaUpdateIT {
         }
     }
 
+    private static JsonNode sessions(AgentProcess agent) throws Exception {
+        return Json.mapper().readTree(agent.get("/v1/session/list").body());
+    }
+
     private static void sh(String script, Path first, Path second) {
         var command = List.of("sh", "-ec", script, "sh", first.toString(), second.toString());
         assertThat(Launcher.run(command, Map.of(), "").all()).isEmpty();
@@ -158,9 +142,14 @@ final class JavaUpdateIT {
     private Process startController(AgentProcess agent) throws IOException {
         Path config =
                 Files.writeString(directory.resolve("lb.yaml"), HAPROXY_CONFIG.formatted(agent.http(), Ports.free()));
-        var builder = new ProcessBuilder(Launcher.registryHaproxy().toString(), "run", "-exec", "-config=" + config)
+        return start(Launcher.registryHaproxy(), "run", "-exec", "-config=" + config);
+    }
+
+    private Process start(Path program, String... arguments) throws IOException {
+        var builder = new ProcessBuilder(program.toString())
                 .redirectErrorStream(true)
-                .redirectOutput(directory.resolve("log").toFile());
+                .redirectOutput(Redirect.appendTo(directory.resolve("log").toFile()));
+        builder.command().addAll(List.of(arguments));
         Launcher.removeConsulVariables(builder);
         builder.environment().put("REGISTRY_JAVA", runtime.toString());
         Process process = builder.start();

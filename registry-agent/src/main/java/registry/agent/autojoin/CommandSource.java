@@ -3,8 +3,10 @@ package registry.agent.autojoin;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CountDownLatch;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
+import registry.common.os.ChildProcess;
 import registry.common.os.OutputTail;
 import registry.common.os.Subprocesses;
 
@@ -32,16 +34,16 @@ final class CommandSource implements AddressSource {
 
     @Override
     public List<String> find(Map<String, String> environment) throws IOException, InterruptedException {
-        Process process = Subprocesses.start(command, Subprocesses.inNewGroup(command));
+        ChildProcess process = Subprocesses.start(command, Subprocesses.prepare(command));
         var output = new OutputTail(MAX_OUTPUT_BYTES);
         var errors = new OutputTail(LookupErrors.MAX_REASON_LENGTH);
         try {
-            Thread errorReader = errors.startReading(process.getErrorStream());
-            Thread outputReader = output.startReading(process.getInputStream());
+            CountDownLatch errorsEnd = errors.startReading(process.getErrorStream());
+            CountDownLatch outputEnd = output.startReading(process.getInputStream());
             process.waitFor();
             Subprocesses.killBackgroundProcesses(command, process);
-            Subprocesses.awaitOutput(outputReader, process.getInputStream());
-            Subprocesses.awaitOutput(errorReader, process.getErrorStream());
+            Subprocesses.awaitOutput(outputEnd, process.getInputStream());
+            Subprocesses.awaitOutput(errorsEnd, process.getErrorStream());
         } catch (InterruptedException e) {
             Subprocesses.kill(command, process);
             throw e;

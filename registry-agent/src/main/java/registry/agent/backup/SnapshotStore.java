@@ -259,7 +259,7 @@ public record SnapshotStore(SnapshotAgentConfig config, Path directory) {
         var output = new OutputTail(MAX_OUTPUT_BYTES);
         OptionalInt exit;
         try {
-            exit = Subprocesses.runWithBackgroundProcesses(key, Subprocesses.inNewGroup(args), timeout, output);
+            exit = Subprocesses.runWithBackgroundProcesses(key, Subprocesses.prepare(args), timeout, output);
         } catch (IOException e) {
             throw new CommandException(String.valueOf(e.getMessage()));
         }

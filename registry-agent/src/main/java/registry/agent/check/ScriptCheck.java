@@ -27,7 +27,7 @@ public record ScriptCheck() implements Check {
     static CheckResult run(List<String> args, Duration timeout, int maxBytes) throws InterruptedException {
         var output = new OutputTail(maxBytes);
         try {
-            OptionalInt exit = Subprocesses.run(args, Subprocesses.inNewGroup(args), timeout, output);
+            OptionalInt exit = Subprocesses.run(args, Subprocesses.prepare(args), timeout, output);
             return exit.isPresent() ? result(exit.getAsInt(), output) : timedOut(timeout, output);
         } catch (IOException e) {
             return CheckResult.critical(String.valueOf(e.getMessage()));

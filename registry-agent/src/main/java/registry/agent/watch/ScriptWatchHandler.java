@@ -6,10 +6,13 @@ import java.io.OutputStream;
 import java.lang.ProcessBuilder.Redirect;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
+import registry.common.os.ChildProcess;
 import registry.common.os.DiskIo;
 import registry.common.os.HostEnvironment;
 import registry.common.os.OutputTail;
@@ -26,7 +29,7 @@ import registry.common.os.Subprocesses;
  * @param output the consumer of the last 4 KiB of the command's output after it exits, or null to inherit this
  *     process's stdout and stderr
  * @param timeout the time after which the command is killed and counts as failed, or null for no limit
- * @param onStart receives each process before its input is written
+ * @param onStart receives each process before its input is written, unless {@code /proc} hides it
  */
 public record ScriptWatchHandler(
         List<String> command,
@@ -36,16 +39,6 @@ public record ScriptWatchHandler(
         implements WatchHandler {
     private static final int MAX_OUTPUT_BYTES = 4096;
     private static final Duration OUTPUT_DRAIN_TIMEOUT = Duration.ofSeconds(1);
-
-    /**
-     * The command that keeps a handler's output pipe open until its last child has closed it. The JDK closes the pipe
-     * of a process that exits, so the children would otherwise get SIGPIPE, even while they clean up.
-     *
-     * <p>The relay ignores the signals that Ctrl-C and systemd send to all of the agent's processes. It searches both
-     * {@code /bin}, which {@code PATH} may omit, and {@code PATH}, because NixOS has no {@code /bin/cat}.
-     */
-    private static final List<String> OUTPUT_RELAY =
-            inShell("trap '' INT TERM && PATH=\"/bin${PATH:+:$PATH}\" && exec cat");
 
     /** Creates a handler without a timeout. */
     public ScriptWatchHandler(List<String> command, @Nullable Consumer<String> output) {
@@ -60,12 +53,11 @@ public record ScriptWatchHandler(
     @Override
     public boolean handle(long index, JsonNode result) throws IOException, InterruptedException {
         DiskIo.run(() -> requireExecutable(command.getFirst()));
-        List<Process> pipeline = DiskIo.call(() -> start(index));
-        Process process = pipeline.getFirst();
+        ChildProcess process = start(index);
         try {
             var outputTail = new OutputTail(MAX_OUTPUT_BYTES);
-            Thread reader = outputTail.startReading(pipeline.getLast().getInputStream());
-            onStart.accept(process.toHandle());
+            CountDownLatch outputEnd = outputTail.startReading(process.getInputStream());
+            process.handle().ifPresent(onStart);
             byte[] input = Json.write(result);
             // A write to a full pipe ignores both the timeout and interrupts.
             Thread.ofPlatform().name("command-input").daemon().start(() -> writeInput(process, input));
@@ -74,7 +66,7 @@ public record ScriptWatchHandler(
             }
             int code = process.waitFor();
             // Limit the wait, because background processes may keep the pipe open indefinitely.
-            reader.join(OUTPUT_DRAIN_TIMEOUT);
+            var _ = outputEnd.await(OUTPUT_DRAIN_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
             if (output != null) {
                 output.accept(outputTail.text());
             }
@@ -85,24 +77,18 @@ public record ScriptWatchHandler(
         } finally {
             // The command is still running after a timeout or an interrupt.
             if (process.isAlive()) {
-                ProcessTrees.kill(process.toHandle());
+                process.handle().ifPresent(ProcessTrees::kill);
             }
         }
     }
 
-    /** Starts a pipeline whose first process is the command, and whose last one has its output. */
-    private List<Process> start(long index) throws IOException {
-        // A command that shares the output of this process must also keep its terminal.
-        List<String> args = output == null ? command : Subprocesses.withSetsid(command);
-        ProcessBuilder builder = HostEnvironment.restore(new ProcessBuilder(args));
+    private ChildProcess start(long index) throws IOException {
+        ProcessBuilder builder = HostEnvironment.restore(new ProcessBuilder(command));
         builder.environment().put("CONSUL_INDEX", Long.toUnsignedString(index));
-        if (output == null) {
-            return List.of(builder.redirectOutput(Redirect.INHERIT)
-                    .redirectError(Redirect.INHERIT)
-                    .start());
-        }
-        return ProcessBuilder.startPipeline(
-                List.of(builder.redirectErrorStream(true), new ProcessBuilder(OUTPUT_RELAY)));
+        // A command that shares the output of this process must also keep its terminal.
+        return output == null
+                ? ChildProcess.start(builder.redirectOutput(Redirect.INHERIT).redirectError(Redirect.INHERIT))
+                : ChildProcess.startInNewSession(builder.redirectErrorStream(true));
     }
 
     /**

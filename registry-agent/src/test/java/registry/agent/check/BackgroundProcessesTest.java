@@ -19,6 +19,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.CapturedLog;
 import registry.agent.autojoin.AutoJoinEntry;
 import registry.agent.watch.ScriptWatchHandler;
@@ -61,6 +63,17 @@ class BackgroundProcessesTest {
                 assertThat(result.get()).isEqualTo(CheckResult.passing("ok\n"));
             }
         }
+
+        await().until(() -> running().isEmpty());
+    }
+
+    /** timeout(1) leaves the process group. The loop decides whether few or many processes have started since. */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 150})
+    void checkKillsBackgroundProcessInAnotherGroup(int otherProcesses) throws Exception {
+        String loop = "for i in $(seq %d); do (:); done; ".formatted(otherProcesses);
+
+        check(loop + "timeout 600 " + hang + " >/dev/null 2>&1 &" + untilStarted(1));
 
         await().until(() -> running().isEmpty());
     }
@@ -192,7 +205,7 @@ class BackgroundProcessesTest {
     private static OptionalInt runWithBackground(String script, Duration timeout, OutputTail output)
             throws IOException, InterruptedException {
         List<String> args = List.of("sh", "-c", script);
-        return Subprocesses.runWithBackgroundProcesses(args, Subprocesses.inNewGroup(args), timeout, output);
+        return Subprocesses.runWithBackgroundProcesses(args, Subprocesses.prepare(args), timeout, output);
     }
 
     private static boolean handle(String script) throws IOException, InterruptedException {

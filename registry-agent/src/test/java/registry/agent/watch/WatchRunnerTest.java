@@ -216,22 +216,20 @@ class WatchRunnerTest {
         assertThat(directory.resolve("cleaned")).exists();
     }
 
-    /** Each {@code seq} writes more than a pipe holds, so it finishes only if the relay runs. */
-    @ParameterizedTest
-    @ValueSource(strings = {"INT", "TERM"})
-    void handlerCanWriteAfterItsOutputRelayIsSignaled(String signal) throws Exception {
+    @Test
+    void backgroundProcessReadsInputAndWritesOutputAfterHandlerExits() throws Exception {
         String script = """
-                set -e
-                seq 200000
-                for process in /proc/[0-9]*; do
-                    if [ $process/fd/0 -ef /proc/$$/fd/1 ]; then relay=${process#/proc/}; fi
-                done
-                kill -s %s $relay
-                seq 200000
-                """.formatted(signal);
-        var handler = new ScriptWatchHandler(ScriptWatchHandler.inShell(script), _ -> {});
+                cd %s
+                exec 3<&0
+                (until [ -e exited ]; do sleep 0.05; done; seq 200000 && wc -c <&3 >count) &
+                """.formatted(directory);
+        new ScriptWatchHandler(ScriptWatchHandler.inShell(script), _ -> {})
+                .handle(0, Json.mapper().valueToTree("y".repeat(200_000)));
 
-        assertThat(handler.handle(0, Json.mapper().nullNode())).isTrue();
+        Files.createFile(directory.resolve("exited"));
+
+        awaitLine("count");
+        assertThat(text("count")).isEqualTo("200003\n");
     }
 
     /** Each handler succeeds only if the other one is signaled within the same grace period. */
@@ -260,24 +258,6 @@ class WatchRunnerTest {
         watchRunner.close();
 
         awaitExits("pids");
-    }
-
-    /** While its reaper is blocked, the JDK gives a PID's exit status to the next user of that PID. */
-    @Test
-    void backgroundChildOfHandlerDoesNotBlockProcessReaper() throws Exception {
-        var started = new ArrayList<ProcessHandle>();
-        var child = new ArrayList<String>();
-        List<String> command = ScriptWatchHandler.inShell("sleep 600 & echo $!; sleep 0.2");
-        new ScriptWatchHandler(command, child::add, null, started::add)
-                .handle(0, Json.mapper().nullNode());
-
-        String reaper = "process reaper (pid %d)".formatted(started.getFirst().pid());
-        try {
-            await().until(() -> Thread.getAllStackTraces().keySet().stream()
-                    .noneMatch(thread -> thread.getName().equals(reaper)));
-        } finally {
-            ProcessHandle.of(Long.parseLong(child.getFirst().strip())).ifPresent(ProcessHandle::destroy);
-        }
     }
 
     // A health watch relies on this when it is stopped.

@@ -3,11 +3,10 @@ package registry.cli.lock;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import java.io.IOException;
-import java.io.OutputStream;
 import java.lang.ProcessBuilder.Redirect;
 import java.time.Duration;
 import java.util.List;
-import registry.common.os.Subprocesses;
+import registry.common.os.ChildProcess;
 
 /**
  * A shell that stops a job if this process dies first, as after SIGKILL. The shell reads from a pipe, which the kernel
@@ -42,20 +41,15 @@ final class JobWatchdog implements AutoCloseable {
     /** Starts the shell in a session of its own, so that it outlives a signal to this process group. */
     JobWatchdog(Duration gracePeriod) throws IOException {
         List<String> command = List.of("/bin/sh", "-c", SCRIPT, "watchdog", Long.toString(gracePeriod.toSeconds()));
-        shell = new ProcessBuilder(Subprocesses.withSetsid(command))
-                .redirectOutput(Redirect.DISCARD)
-                .redirectError(Redirect.DISCARD)
-                .start();
+        shell = ChildProcess.startInNewSession(
+                new ProcessBuilder(command).redirectOutput(Redirect.DISCARD).redirectError(Redirect.DISCARD));
     }
 
     /** Starts the job. Call this method at most once. */
-    Process start(ProcessBuilder builder) throws IOException {
-        Process job = builder.start();
+    ChildProcess start(ProcessBuilder builder) throws IOException {
+        ChildProcess job = ChildProcess.start(builder);
         try {
-            OutputStream pipe = shell.getOutputStream();
-            pipe.write(Long.toString(job.pid()).getBytes(US_ASCII));
-            pipe.write('\n');
-            pipe.flush();
+            shell.getOutputStream().write((job.pid() + "\n").getBytes(US_ASCII));
         } catch (IOException e) {
             // Only a signal can have ended the shell. The job is still monitored by this process.
         }
@@ -65,7 +59,6 @@ final class JobWatchdog implements AutoCloseable {
     /** Stops watching. The job's remaining processes keep running. */
     @Override
     public void close() {
-        // This sends SIGKILL before it closes the pipe.
         shell.destroyForcibly();
     }
 }

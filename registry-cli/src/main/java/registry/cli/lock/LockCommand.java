@@ -19,7 +19,9 @@ import registry.cli.terminal.CommandException;
 import registry.cli.terminal.GracefulShutdown;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
+import registry.common.os.ChildProcess;
 import registry.common.os.HostEnvironment;
+import registry.common.os.Libc;
 import registry.common.os.ProcessTrees;
 import registry.common.task.Clock;
 import registry.server.rpc.FieldLimits;
@@ -68,6 +70,7 @@ public final class LockCommand {
         if (flags.arguments().size() < 2) {
             throw new CommandException("Key prefix and child command must be specified");
         }
+        Libc.preload();
         new LockCommand(terminal, flags.isOn("verbose")).run(flags, agent);
     }
 
@@ -225,7 +228,7 @@ public final class LockCommand {
         }
     }
 
-    private int awaitChild(ClusterLock lock, LockSession session, Process child) {
+    private int awaitChild(ClusterLock lock, LockSession session, ChildProcess child) {
         List<Thread> watches = List.of(
                 terminateAfter(lock::awaitLoss, StopReason.LOCK_LOST),
                 terminateAfter(session::awaitRenewalOverdue, StopReason.RENEWAL_OVERDUE));
@@ -235,7 +238,7 @@ public final class LockCommand {
             if (status == 0) {
                 return 0;
             }
-            // For a process killed by a signal, the JVM reports 128 plus the signal number.
+            // For a process killed by a signal, the status is 128 plus the signal number.
             terminal.printError("Error running handler: exit status " + status);
             return CHILD_FAILED;
         } catch (InterruptedException e) {
@@ -249,7 +252,7 @@ public final class LockCommand {
             return CHILD_FAILED;
         } finally {
             watches.forEach(Thread::interrupt);
-            ProcessTrees.kill(child.toHandle());
+            child.handle().ifPresent(ProcessTrees::kill);
         }
     }
 
@@ -279,9 +282,9 @@ public final class LockCommand {
      * Terminates the child and its descendants. Ignores interrupts, so that a second reason to stop does not shorten
      * the grace period.
      */
-    private void terminate(Process child) {
+    private void terminate(ChildProcess child) {
         printVerbose("Terminating child pid " + child.pid());
-        if (!ProcessTrees.terminate(List.of(child.toHandle()), LockSession.KILL_GRACE_PERIOD)) {
+        if (!ProcessTrees.terminate(child.handle().stream().toList(), LockSession.KILL_GRACE_PERIOD)) {
             printVerbose("Child did not exit after grace period");
         }
         child.onExit().join();

@@ -23,6 +23,7 @@ import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import registry.cli.terminal.CommandException;
+import registry.common.os.ChildProcess;
 import registry.common.tls.Der;
 import registry.common.tls.NameConstraints;
 import registry.common.tls.TlsFile;
@@ -160,7 +161,7 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
             }
             var builder = new ProcessBuilder(command).redirectErrorStream(true);
             builder.environment().put("PASSWORD", password);
-            Process process = builder.start();
+            Process process = ChildProcess.start(builder);
             byte[] output = process.getInputStream().readAllBytes();
             if (process.waitFor() != 0) {
                 throw new IOException(new String(output, StandardCharsets.UTF_8).strip());

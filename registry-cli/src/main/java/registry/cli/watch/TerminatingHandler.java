@@ -9,6 +9,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import registry.agent.watch.ScriptWatchHandler;
 import registry.agent.watch.WatchHandler;
+import registry.common.os.Libc;
 import registry.common.os.ProcessTrees;
 
 /** A handler that runs a command, and terminates it when this process exits. */
@@ -26,6 +27,7 @@ final class TerminatingHandler implements WatchHandler {
 
     /** Creates a handler with the {@code command} and {@code timeout} of {@link ScriptWatchHandler}. */
     TerminatingHandler(List<String> command, @Nullable Duration timeout) {
+        Libc.preload();
         script = new ScriptWatchHandler(command, /* output= */ null, timeout, this::recordProcessAndUnlock);
         Runtime.getRuntime().addShutdownHook(new Thread(this::terminate));
     }

@@ -2,7 +2,6 @@ package registry.common.harness;
 
 import java.nio.file.Path;
 import java.util.Optional;
-import registry.common.os.LaunchMechanism;
 
 /**
  * The private directory through which {@code registry test-cluster} controls one of its agents. An agent without such a
@@ -17,7 +16,7 @@ public final class AgentDirectory {
     public static final String VARIABLE = "REGISTRY_TEST_AGENT";
 
     private static final Optional<Path> OF_THIS_PROCESS =
-            LaunchMechanism.earlyGetenv(VARIABLE).flatMap(AgentDirectory::parse);
+            Optional.ofNullable(System.getenv(VARIABLE)).flatMap(AgentDirectory::parse);
 
     private AgentDirectory() {}
 

@@ -7,6 +7,7 @@ import java.io.UncheckedIOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
+import registry.common.os.ChildProcess;
 import registry.common.os.ProcessStat;
 
 /**
@@ -40,10 +41,9 @@ public final class CleanupReaper {
         }
         try {
             if (reaper == null) {
-                reaper = new ProcessBuilder("setsid", "sh", "-c", SCRIPT)
+                reaper = ChildProcess.startInNewSession(new ProcessBuilder("sh", "-c", SCRIPT)
                         .redirectOutput(Redirect.DISCARD)
-                        .redirectError(Redirect.DISCARD)
-                        .start();
+                        .redirectError(Redirect.DISCARD));
             }
             reaper.getOutputStream().write((line + "\n").getBytes(UTF_8));
             reaper.getOutputStream().flush();

@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import registry.common.os.ChildProcess;
 import registry.common.os.ProcessStat;
 import registry.common.os.Signal;
 
@@ -40,9 +41,8 @@ public final class LoggedProcess {
         if (isAlive()) {
             throw new IllegalStateException("process " + current().pid() + " is already running");
         }
-        Process started = command.redirectErrorStream(true)
-                .redirectOutput(Redirect.appendTo(log.toFile()))
-                .start();
+        Process started =
+                ChildProcess.start(command.redirectErrorStream(true).redirectOutput(Redirect.appendTo(log.toFile())));
         process = started;
         CleanupReaper.killOnExit(started);
         return started;

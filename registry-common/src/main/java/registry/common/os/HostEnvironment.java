@@ -56,7 +56,7 @@ public final class HostEnvironment {
     public static ProcessBuilder restore(ProcessBuilder process) {
         Map<String, String> environment = process.environment();
         environment.remove("PWD"); // PWD was added by the launcher's shell.
-        Map.copyOf(environment).forEach((name, value) -> {
+        System.getenv().forEach((name, value) -> {
             if (name.startsWith(SAVED_VARIABLE_PREFIX)) {
                 environment.remove(name);
                 String originalName = name.substring(SAVED_VARIABLE_PREFIX.length());

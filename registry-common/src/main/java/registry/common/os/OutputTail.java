@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.concurrent.CountDownLatch;
 import registry.common.util.ByteArrays;
 
 /**
@@ -24,21 +25,25 @@ public final class OutputTail {
     }
 
     /**
-     * Starts and returns a thread that reads the stream to its end. For a pipe, the thread keeps running until every
-     * process that can write to the pipe has closed it. It is a platform thread, because a virtual thread would keep
+     * Reads the stream to its end in the background, and returns a latch that opens then. A pipe ends when every
+     * process that can write to it has closed it. The reader is a platform thread, because a virtual thread would keep
      * its carrier while it reads a pipe.
      */
-    public Thread startReading(InputStream in) {
-        return Thread.ofPlatform().name("command-output").daemon().start(() -> {
+    public CountDownLatch startReading(InputStream in) {
+        var end = new CountDownLatch(1);
+        DiskIo.EXECUTOR.execute(() -> {
             byte[] buffer = new byte[4096];
             try (in) {
                 for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
                     write(buffer, n);
                 }
             } catch (IOException e) {
-                // The pipe was closed because the process was killed.
+                // The pipe was closed because the command has exited.
+            } finally {
+                end.countDown();
             }
         });
+        return end;
     }
 
     /** Appends the first {@code length} bytes. */

@@ -11,14 +11,14 @@ import java.util.List;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Starts and kills the commands that users configure. If {@code setsid} is available, a command runs in a new
- * {@link ProcessSession}, so that its orphans can be killed too.
+ * Starts and kills the commands that users configure. A command runs in a new {@link ProcessSession}, so that its
+ * orphans can be killed too.
  *
  * <p>A command does not start while a killed run with the same <em>key</em> has {@link Survivors}. The key is the
  * command line, without any parts that change from run to run.
@@ -26,12 +26,6 @@ import org.slf4j.LoggerFactory;
 public final class Subprocesses {
     private static final Logger log = LoggerFactory.getLogger(Subprocesses.class);
     private static final File DEV_NULL = new File("/dev/null");
-
-    /**
-     * Whether {@code setsid} from util-linux is available. Without it, a timeout kills the command's descendants but
-     * misses orphaned processes.
-     */
-    private static final boolean HAS_SETSID = Files.isExecutable(Path.of("/usr/bin/setsid"));
 
     /** How long to wait for the output pipe to close after the process has exited or was killed. */
     private static final Duration OUTPUT_DRAIN_TIMEOUT = Duration.ofSeconds(1);
@@ -68,8 +62,8 @@ public final class Subprocesses {
     public static OptionalInt run(List<String> key, ProcessBuilder command, Duration timeout, OutputTail output)
             throws IOException, InterruptedException {
         SURVIVORS.requireNone(key, timeout);
-        Process process = DiskIo.call(command.redirectErrorStream(true)::start);
-        return supervise(key, process, process.getInputStream(), output, () -> {
+        ChildProcess process = ChildProcess.startInNewSession(command.redirectErrorStream(true));
+        return supervise(key, process, output, () -> {
             boolean hasExited = process.waitFor(timeout);
             if (hasExited) {
                 killBackgroundProcesses(key, process);
@@ -86,22 +80,13 @@ public final class Subprocesses {
             List<String> key, ProcessBuilder command, Duration timeout, OutputTail output)
             throws IOException, InterruptedException {
         SURVIVORS.requireNone(key, timeout);
-        // The JDK closes the pipe of a process that exits, so a background process that writes to it would get SIGPIPE.
-        var relay = new ProcessBuilder("cat").redirectErrorStream(true);
-        List<Process> pipeline =
-                DiskIo.call(() -> ProcessBuilder.startPipeline(List.of(command.redirectErrorStream(true), relay)));
-        Process process = pipeline.getFirst();
+        ChildProcess process = ChildProcess.startInNewSession(command.redirectErrorStream(true));
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
-        try {
-            return supervise(
-                    key,
-                    process,
-                    pipeline.getLast().getInputStream(),
-                    output,
-                    () -> process.waitFor(timeout) && awaitOrKillSession(key, process, deadlineNanos));
-        } finally {
-            pipeline.getLast().destroyForcibly();
-        }
+        return supervise(
+                key,
+                process,
+                output,
+                () -> process.waitFor(timeout) && awaitOrKillSession(key, process, deadlineNanos));
     }
 
     private interface Completion {
@@ -110,16 +95,17 @@ public final class Subprocesses {
     }
 
     private static OptionalInt supervise(
-            List<String> key, Process process, InputStream pipe, OutputTail output, Completion completion)
+            List<String> key, ChildProcess process, OutputTail output, Completion completion)
             throws IOException, InterruptedException {
         long startNanos = System.nanoTime();
-        Thread reader = output.startReading(pipe);
+        InputStream pipe = process.getInputStream();
+        CountDownLatch end = output.startReading(pipe);
         try {
             boolean isComplete = completion.await();
             if (!isComplete) {
                 kill(key, process, startNanos);
             }
-            awaitOutput(reader, pipe);
+            awaitOutput(end, pipe);
             return isComplete ? OptionalInt.of(process.exitValue()) : OptionalInt.empty();
         } catch (InterruptedException e) {
             kill(key, process, startNanos);
@@ -127,9 +113,9 @@ public final class Subprocesses {
         }
     }
 
-    /** Waits up to a second for the thread that reads a pipe of an exited or killed command. */
-    public static void awaitOutput(Thread reader, InputStream pipe) throws IOException, InterruptedException {
-        if (!reader.join(OUTPUT_DRAIN_TIMEOUT)) {
+    /** Waits up to a second for the end of a pipe of an exited or killed command. */
+    public static void awaitOutput(CountDownLatch end, InputStream pipe) throws IOException, InterruptedException {
+        if (!end.await(OUTPUT_DRAIN_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS)) {
             // A daemon, or a process that cannot be killed, still holds the pipe open.
             pipe.close();
         }
@@ -141,32 +127,28 @@ public final class Subprocesses {
      * @throws StillRunningException if an earlier run could not be killed
      * @throws IOException if the command cannot be started for another reason
      */
-    public static Process start(List<String> key, ProcessBuilder command) throws IOException, InterruptedException {
+    public static ChildProcess start(List<String> key, ProcessBuilder command)
+            throws IOException, InterruptedException {
         SURVIVORS.requireNone(key, Duration.ZERO);
-        return DiskIo.call(command::start);
+        return ChildProcess.startInNewSession(command);
     }
 
     /**
-     * Prepares a command that has no input and whose orphans {@link #kill} can find.
+     * Prepares a command that has no input, and the original environment and limits.
      *
-     * @throws IOException if {@link #requireExecutable} fails
+     * @throws IOException if the executable is already known to be unusable
      */
-    public static ProcessBuilder inNewGroup(List<String> args) throws IOException {
-        DiskIo.run(() -> requireExecutable(args.getFirst()));
-        return HostEnvironment.restore(new ProcessBuilder(withSetsid(args))).redirectInput(DEV_NULL);
-    }
-
-    /** Returns a command line that runs {@code args} as the leader of a new session, with the same process ID. */
-    public static List<String> withSetsid(List<String> args) {
-        return HAS_SETSID
-                ? Stream.concat(Stream.of("/usr/bin/setsid"), args.stream()).toList()
-                : args;
+    public static ProcessBuilder prepare(List<String> args) throws IOException {
+        ProcessBuilder command = HostEnvironment.restore(new ProcessBuilder(args));
+        if (!command.command().equals(args)) {
+            // The shell that restores the limit would report only a generic failure.
+            DiskIo.run(() -> requireExecutable(args.getFirst()));
+        }
+        return command.redirectInput(DEV_NULL);
     }
 
     /**
-     * Verifies that an executable exists, searching {@code PATH} if the name contains no slash. Checking in advance
-     * gives a precise error if the executable cannot be run. Otherwise, {@code setsid} would report only a generic
-     * failure.
+     * Verifies that an executable exists, searching {@code PATH} if the name contains no slash.
      *
      * @throws IOException with Go's message if the file does not exist or is not executable
      */
@@ -194,7 +176,7 @@ public final class Subprocesses {
     /**
      * Waits up to a second for the session of an exited command to become empty, and then kills its remaining members.
      * Logs a warning the first time that this happens to a command. The end of the output does not show that they are
-     * gone, because the JDK closes the pipe of a process that exits.
+     * gone, because they may have redirected it.
      */
     public static void killBackgroundProcesses(List<String> key, Process exited) throws InterruptedException {
         awaitOrKillSession(key, exited, System.nanoTime() + BACKGROUND_EXIT_TIMEOUT.toNanos());
@@ -243,18 +225,18 @@ public final class Subprocesses {
      * Kills the process, its descendants and the session that it leads, without waiting for them. If the process has
      * already exited, kills only its session, and ignores any survivors.
      */
-    public static void kill(List<String> key, Process process) {
+    public static void kill(List<String> key, ChildProcess process) {
         kill(key, process, System.nanoTime());
     }
 
-    private static void kill(List<String> key, Process process, long startNanos) {
+    private static void kill(List<String> key, ChildProcess process, long startNanos) {
         var session = new ProcessSession(process.pid());
         if (!process.isAlive()) {
             session.kill();
             return;
         }
-        List<ProcessHandle> others = new ArrayList<>(process.descendants().toList());
-        // Kill the leader first, because it may not have created its session yet.
+        List<ProcessHandle> others = new ArrayList<>();
+        process.handle().ifPresent(leader -> leader.descendants().forEach(others::add));
         process.destroyForcibly();
         others.addAll(session.kill());
         others.forEach(ProcessHandle::destroyForcibly);

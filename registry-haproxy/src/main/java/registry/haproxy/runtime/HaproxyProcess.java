@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.duration.GoDuration;
+import registry.common.os.ChildProcess;
 import registry.common.os.HostEnvironment;
 import registry.common.os.Signal;
 import registry.common.task.Clock;
@@ -111,12 +112,11 @@ public final class HaproxyProcess {
         // With -db, HAProxy stays in the foreground even if the configuration contains "daemon".
         var command = new ArrayList<>(List.of(haproxy.installation().binary(), "-W", "-db", "-S", master));
         haproxy.installation().files().forEach(file -> command.addAll(List.of("-f", file.toString())));
-        Process process = HostEnvironment.restore(new ProcessBuilder(command))
+        ChildProcess process = ChildProcess.start(HostEnvironment.restore(new ProcessBuilder(command))
                 .redirectInput(Redirect.from(Path.of("/dev/null").toFile()))
                 .redirectOutput(output)
-                .redirectError(output)
-                .start();
-        handle = process.toHandle();
+                .redirectError(output));
+        handle = process.handle().orElse(null);
         startedAt = clock.nanos();
         log.info("started HAProxy: command=\"{}\" pid={}", String.join(" ", command), process.pid());
     }
