@@ -31,7 +31,6 @@ and DNS. The registry also provides a key-value store, sessions and locks. The p
 
 %package -n registry-haproxy
 Summary: Controller that keeps HAProxy in sync with the service registry
-BuildArch: noarch
 AutoReqProv: no
 Requires: registry-agent >= 0.9.0~
 Recommends: haproxy

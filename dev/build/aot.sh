@@ -3,6 +3,7 @@
 # and the list of the methods that were compiled. Each one comes from a training run:
 #   lib/agent.aot    one of three servers, which acts as both follower and leader
 #   lib/cli.aot      a selection of CLI commands
+#   lib/haproxy.aot  the commands status and reload of registry-haproxy
 # The launcher uses a cache only with the JDK named in the cache's .jdk file. AOT=no skips the caches. A failure prints
 # one line and does not fail the build, because the agent also starts without a cache.
 set -u
@@ -23,7 +24,7 @@ trap 'if [ -n "$trained$others" ]; then kill -9 $trained $others; fi 2>/dev/null
 trap 'exit 130' INT TERM
 
 remove_caches() {
-    for name in agent cli; do
+    for name in agent cli haproxy; do
         rm -f "$home/lib/$name.aot" "$home/lib/$name.aot.config" "$home/lib/$name.aot.jdk"
     done
 }
@@ -257,7 +258,11 @@ have_exited() {
 }
 await "the training run did not exit" have_exited
 trained=
-for name in agent cli; do
+(
+    set_heap 1g -XX:TieredStopAtLevel=1 -Djdk.reflect.useNativeAccessorOnly=true "-XX:AOTCacheOutput=$work/lib/haproxy.aot"
+    exec_java registry.haproxy.AotTrainingMain "$home/lib/registry-haproxy.jar" "$work/haproxy"
+) >"$work/haproxy.log" 2>&1 || true
+for name in agent cli haproxy; do
     made=$home/lib/$name.aot
     [ -s "$made" ] || skip "the training run wrote no cache: $(last_log_line "$name")"
     printf '%s\n' "$_registry_jdk_build" >"$made.jdk"

@@ -15,7 +15,7 @@ export SOURCE_DATE_EPOCH
 
 rm -rf "$out"
 mkdir -p "$out"
-for cache in agent.aot cli.aot; do
+for cache in agent.aot cli.aot haproxy.aot; do
     if [ "${AOT-}" != no ] && ! [ -e "$home/lib/$cache" ]; then
         echo "the AOT cache $cache is missing; see the error above. Try again, or set AOT=no to build packages without caches" >&2
         exit 1
@@ -72,7 +72,7 @@ cp -Rp "$home/runtime" "$agent/$lib"
 cp -Rp "$home/lib/native" "$agent/$lib/lib"
 launcher_files "$agent/$lib/lib"
 libraries registry-cli "$agent/$lib/lib"
-find "$home/lib" -name '*.aot*' -exec cp -p {} "$agent/$lib/lib" \;
+find "$home/lib" -name '*.aot*' ! -name 'haproxy.*' -exec cp -p {} "$agent/$lib/lib" \;
 for jar in $(jars_of registry-cli.jar); do
     cp -p "$home/lib/$jar" "$agent/$lib/lib"
 done
@@ -84,7 +84,7 @@ page registry-cli.jar fish registry.cli.ManualPages >"$agent/$fish_completions/r
 page registry-cli.jar man registry.cli.ManualPages | gzip -9n >"$agent/usr/share/man/man1/registry.1.gz"
 
 # The registry-haproxy package has its own copy of the jars, so that it can be upgraded separately. It uses the Java
-# runtime of the registry-agent package.
+# runtime of the registry-agent package. Its AOT cache ties it to one architecture.
 mkdir -p "$haproxy/usr/bin" "$haproxy/$units" "$haproxy/$bash_completions" "$haproxy/usr/share/man/man1" "$haproxy/etc" "$haproxy/$lib-haproxy/bin" \
     "$haproxy/$lib-haproxy/lib"
 cp -R deploy/packages/haproxy/. "$haproxy"
@@ -92,6 +92,7 @@ cp "$home/etc/registry-haproxy.yaml" "$haproxy/etc"
 cp -p "$home/bin/registry-haproxy" "$haproxy/$lib-haproxy/bin"
 launcher_files "$haproxy/$lib-haproxy/lib"
 libraries registry-haproxy "$haproxy/$lib-haproxy/lib"
+find "$home/lib" -name 'haproxy.aot*' -exec cp -p {} "$haproxy/$lib-haproxy/lib" \;
 for jar in $(jars_of registry-haproxy.jar); do
     cp -p "$home/lib/$jar" "$haproxy/$lib-haproxy/lib"
 done
@@ -156,7 +157,7 @@ deb registry-agent "Architecture: $(dpkg --print-architecture)" "Depends: adduse
     ' replicate the service catalog, which clients query over HTTP and DNS. The' \
     ' registry also provides a key-value store, sessions and locks. The package' \
     ' includes a Java runtime.'
-deb registry-haproxy 'Architecture: all' 'Depends: registry-agent (>= 0.9.0~)' 'Recommends: haproxy' \
+deb registry-haproxy "Architecture: $(dpkg --print-architecture)" 'Depends: registry-agent (>= 0.9.0~)' 'Recommends: haproxy' \
     'Description: controller that keeps HAProxy in sync with the service registry' \
     ' Generates the HAProxy configuration from the healthy instances of your' \
     ' services. Most changes are applied through the HAProxy Runtime API and' \

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.it.fixture.Launcher;
 import registry.testsupport.RequiresPrograms;
 
 /**
@@ -112,6 +113,18 @@ class LauncherIT {
         Result result = run(HOME, variables, command);
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.out()).containsPattern("AOTCache += .*" + cache + "\\.aot");
+    }
+
+    @Test
+    @Tag("jvm")
+    @RequiresPrograms("curl")
+    void haproxyCommandsUseTheirAotCache() throws Exception {
+        var result = Launcher.run(
+                List.of(HOME.resolve("bin/registry-haproxy").toString(), "status"),
+                Map.of("REGISTRY_JAVA_OPTS", "-XX:AOTMode=on -XX:+PrintFlagsFinal -version"),
+                "");
+        assertThat(result.exit()).as(result.all()).isZero();
+        assertThat(result.out()).containsPattern("AOTCache += .*haproxy\\.aot");
     }
 
     @Test

@@ -35,7 +35,7 @@ final class PackageContentsIT {
             cp "$2"/lib/*.sh "$2/lib/registry-cli.jar" "$2/lib/registry-haproxy.jar" home/lib
             mkdir -p home/runtime/bin
             cp /bin/true home/runtime/bin/java
-            touch home/lib/agent.aot home/lib/cli.aot
+            touch home/lib/agent.aot home/lib/cli.aot home/lib/haproxy.aot
             sh dev/release/packages.sh home
             for package in target/packages/*.deb; do dpkg-deb --extract "$package" root; done
             """;
