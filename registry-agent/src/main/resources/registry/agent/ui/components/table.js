@@ -8,6 +8,12 @@ import {Status} from './status.js';
 
 const CHUNK_SIZE = 100;
 
+/** On a tablet, a table with more columns shows each "wide-cell" on a line of its own. */
+const MAX_TABLET_COLUMNS = 5;
+
+/** The widths at which a name, an IPv4 address with its port, and any other word do not break. */
+const MIN_WIDTHS = {'name-cell': '130px', 'code': '176px', 'other': '80px'};
+
 /** The order that the user has selected, by the labels of a table's columns. */
 const selectedSorts = new Map();
 
@@ -19,7 +25,7 @@ const collator = new Intl.Collator('en', {numeric: true});
  * @property {function(object): *} cell renders the content of a row's cell
  * @property {function(object): (string|number)} [sortKey] makes the column sortable
  * @property {string} [class] the CSS class of the column's cells
- * @property {string} [width] a CSS grid track size; "1fr" by default
+ * @property {string} [width] a width in px, or a share in fr; "1fr" by default
  * @property {boolean} [labelOnPhone] whether the value needs its label in the phone layout
  */
 
@@ -93,14 +99,17 @@ function Chunk({rows, columns, rowKey}) {
         </tbody>`;
 }
 
+const isWide = column => /wide-cell/.test(column.class);
+
 function ColumnHeader({column, sort, onSort}) {
+    const wideClass = isWide(column) ? 'wide-heading' : '';
     if (!column.sortKey) {
-        return html`<th scope="col">${column.label}</th>`;
+        return html`<th scope="col" class=${wideClass}>${column.label}</th>`;
     }
     const order = sort?.label === column.label ? sort.order : null;
     const next = {label: column.label, order: order === 'ascending' ? 'descending' : 'ascending'};
     return html`
-        <th scope="col" class="sortable" aria-sort=${order}>
+        <th scope="col" class="sortable ${wideClass}" aria-sort=${order}>
             <button type="button" onClick=${() => onSort(next)}>${column.label}</button>
         </th>`;
 }
@@ -111,6 +120,9 @@ function sortRows(rows, {sortKey}, order) {
         typeof one === 'number' ? one - other : collator.compare(one, other);
     return rows.toSorted((one, other) => sign * compare(sortKey(one), sortKey(other)));
 }
+
+const trackSize = ({class: type, width = '1fr'}) =>
+    width.endsWith('fr') ? `minmax(${MIN_WIDTHS[type] ?? MIN_WIDTHS.other}, ${width})` : width;
 
 /**
  * A table that is initially sorted by its first column.
@@ -140,9 +152,13 @@ export function Table({name, columns, rows, rowKey}) {
     if (rows.length === 0) {
         return html`<${Empty}>No ${name.toLowerCase()} match your search.<//>`;
     }
-    const widths = columns.map(({width = '1fr'}) => `minmax(0, ${width})`).join(' ');
+    const style = {
+        '--columns': columns.map(trackSize).join(' '),
+        '--tablet-columns': columns.filter(column => !isWide(column)).map(trackSize).join(' '),
+    };
     return html`
-        <table class="card" aria-label=${name} style=${{'--columns': widths}}>
+        <table class="card ${columns.length > MAX_TABLET_COLUMNS ? 'dense' : ''}" aria-label=${name}
+            style=${style}>
             <thead>
                 <tr>
                     ${columns.map(column => html`
