@@ -5,6 +5,7 @@ import {
     decodeBase64,
     decodeText,
     decodeUtf8,
+    describeLineEndings,
     encodeBase64,
     firstDifferentLine,
     whyNotEditable,
@@ -50,6 +51,11 @@ test('a text is editable if it has one kind of line ending', () => {
     for (const text of ['a\r', 'a\rb', 'a\r\nb\n', 'a\r\r\n']) {
         assert.match(whyNotEditable(text), /line endings/);
     }
+});
+
+test('describeLineEndings names the line endings only if there are any', () => {
+    const descriptions = ['a', 'a\n', 'a\r\nb'].map(describeLineEndings);
+    assert.deepEqual(descriptions, ['', 'LF line endings', 'CRLF line endings']);
 });
 
 test('firstDifferentLine counts from 1, and is 0 for equal texts', () => {

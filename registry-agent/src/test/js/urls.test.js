@@ -2,7 +2,7 @@ import './browser-globals.js';
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
 import {absoluteUrl, url} from '#ui/lib/api.js';
-import {kvCommand} from '#ui/lib/kv.js';
+import {kvCommand, whyNotAddressable} from '#ui/lib/kv.js';
 import {confirmNavigation, currentRoute, instanceHref, keyHref} from '#ui/lib/router.js';
 import {hostileText, times} from './random.js';
 
@@ -49,6 +49,20 @@ test('a link preserves any names and search text', () => {
 test('a folder ends with a slash, so that it does not match its siblings', () => {
     const prefixes = ['#/kv/a/web', '#/kv/a%2Fweb%2F', '#/kv/'].map(hash => routeOf(hash).params);
     assert.deepEqual(prefixes, [['a/web/'], ['a/web/'], ['']]);
+});
+
+test('whyNotAddressable names the cause, and accepts any script', () => {
+    for (const key of ['a//b', '../up', 'a/.']) {
+        assert.match(whyNotAddressable(key), /part of its path/, key);
+    }
+    for (const key of ['設定\u3000本番', 'a\u00a0b', 'a\u200cb']) {
+        assert.match(whyNotAddressable(key), /special character/, key);
+    }
+    assert.equal(whyNotAddressable('設定 本番/.a/'), '');
+});
+
+test('a list ignores a trailing slash', () => {
+    assert.deepEqual(routeOf('#/services/').params, []);
 });
 
 test('a typed key needs no encoding', () => {

@@ -1,5 +1,7 @@
 package registry.it.ui;
 
+import static org.awaitility.Awaitility.await;
+
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
@@ -41,6 +43,11 @@ final class FaultyProxy implements AutoCloseable {
     void hold(String path) {
         repaired = new CompletableFuture<>();
         heldPath = path;
+    }
+
+    /** Waits until a request has arrived for the path of {@link #hold}. */
+    void awaitHeldRequest() {
+        await().until(() -> repaired.getNumberOfDependents() > 0);
     }
 
     /** Forwards the requests for a path, but closes their connections without a response until {@link #repair}. */

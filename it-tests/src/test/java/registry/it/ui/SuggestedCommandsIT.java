@@ -307,7 +307,13 @@ final class SuggestedCommandsIT {
     /** The name of a second object is the ID of the first. */
     @Test
     void deletesAclObjects() throws Exception {
-        var acl = Map.of("enabled", true, "tokens", Map.of("initial_management", "root", "default", "root"));
+        var acl = Map.of(
+                "enabled",
+                true,
+                "default_policy",
+                "allow",
+                "tokens",
+                Map.of("initial_management", "root", "default", "root"));
         try (AgentProcess agent = AgentProcess.agent()
                 .with("acl", acl)
                 .with("ui_config", Map.of("enabled", true))

@@ -142,7 +142,192 @@ final class UiEditingIT {
         browser.click("dialog button", "Delete key");
 
         browser.awaitText("dialog [role=alert]", "newer version");
+        browser.awaitTexts("dialog button:disabled", "Delete key");
         assertThat(valueOf("versioned")).isEqualTo("newer");
+    }
+
+    @Test
+    void destroyDialogFollowsLocksAndDeletesNoKeyThatItDidNotName() throws Exception {
+        String session = createSession("{\"Behavior\": \"delete\"}");
+        agent.put("/v1/kv/jobs/1?acquire=" + session, "");
+        open("#/sessions?q=" + session);
+        browser.click("button", "Destroy");
+        browser.awaitText("dialog", "holds jobs/1.");
+        agent.put("/v1/kv/jobs/2?acquire=" + session, "");
+        agent.put("/v1/kv/jobs/1?release=" + session, "");
+        browser.awaitText("dialog", "holds jobs/2. Nobody");
+
+        browser.click("footer button", "Pause updates");
+        agent.put("/v1/kv/jobs/3?acquire=" + session, "");
+        browser.click("dialog button", "Destroy");
+        browser.awaitText("dialog [role=alert]", "it has also locked jobs/3");
+        browser.awaitText("dialog", "holds jobs/2, jobs/3.");
+        browser.click("dialog button", "Destroy");
+
+        browser.awaitTexts("dialog");
+        assertThat(agent.get("/v1/kv/jobs/?keys").text()).isEqualToIgnoringWhitespace("[\"jobs/1\"]");
+    }
+
+    @Test
+    void prefixDialogNamesKeysAndLocksWithTheirSpaces() throws Exception {
+        agent.put("/v1/kv/a%20%20b/free", "");
+        agent.put("/v1/kv/a%20%20b/held?acquire=" + createSession("{}"), "");
+        open("#/kv/a%20%20b/");
+
+        browser.click("button", "Delete prefix");
+
+        browser.awaitText("dialog", "2 keys: a  b/free, a  b/held. Sessions lose their locks on a  b/held.");
+        browser.awaitText("dialog label", "Type a  b/ to confirm");
+    }
+
+    @Test
+    void writeOfAnotherClientKeepsSelectionAndIsAnnounced() throws Exception {
+        agent.put("/v1/kv/caret", "name=a\nport=80\nhost=a\n");
+        open("#/key/caret");
+        select("textarea", "80");
+
+        agent.put("/v1/kv/caret", "name=other\nport=80\nhost=b\n");
+        browser.awaitText(".notice", "This key was changed after you opened it");
+        browser.type("443");
+        browser.click("button", "Save");
+        awaitSaved();
+        assertThat(valueOf("caret")).isEqualTo("name=other\nport=443\nhost=b\n");
+        assertThat(browser.texts(".notice")).isEmpty();
+
+        browser.value("document.querySelector('textarea').select()");
+        agent.put("/v1/kv/caret", valueOf("caret") + "appended");
+        browser.awaitText(".notice", "This key was changed");
+        browser.type("replaced");
+        browser.click("button", "Save");
+        awaitSaved();
+        assertThat(valueOf("caret")).isEqualTo("replaced");
+    }
+
+    @Test
+    void writeOfAnotherClientKeepsSelectionInPolicy() throws Exception {
+        String policy = "{\"Name\": \"caret\", \"Description\": \"%s\", \"Rules\": \"# a\\r\\n\"}";
+        String path = "/v1/acl/policy/" + createPolicy("caret");
+        agent.put(path, policy.formatted("for web"));
+        open(path.replace("/v1/acl/policy", "#/acls/policies"));
+        browser.awaitText(".field-hint", "CRLF line endings");
+        select("[name=description]", "web");
+
+        agent.put(path, policy.formatted("only for web"));
+        browser.awaitTrue("document.activeElement.value.startsWith('only')");
+        browser.type("api");
+
+        saveAclObject();
+        assertThat(agent.get(path).text()).contains("\"only for api\"");
+    }
+
+    @Test
+    void suggestsNoCommandUntilConflictIsResolved() throws Exception {
+        agent.put("/v1/kv/unresolved", "1\n2\n3");
+        open("#/key/unresolved");
+        browser.fill("textarea", "mine");
+        browser.awaitText(".copyable", "unresolved mine");
+
+        agent.put("/v1/kv/unresolved", "1\n2\ntheirs");
+        browser.awaitText("[role=alert]", "first change is in line 3");
+        assertThat(browser.texts(".copyable")).isEmpty();
+        browser.click("button", "Keep my changes");
+        browser.awaitText(".copyable", "unresolved mine");
+
+        agent.put("/v1/kv/unresolved", "1\r\n2\r\ntheirs");
+        browser.awaitText("[role=alert]", "only the line endings");
+        browser.click("button", "Discard my changes");
+        awaitSaved();
+    }
+
+    @Test
+    void showsTheLineEndingsThatItSaves() throws Exception {
+        agent.put("/v1/kv/windows", "old\r\n");
+        for (var expected : Map.of("windows", "CRLF", "unix", "LF").entrySet()) {
+            String saved = expected.getValue().equals("LF") ? "[a]\nb" : "[a]\r\nb";
+            open("#/key/" + expected.getKey());
+            browser.fill("textarea", "[a]\r\nb");
+            browser.awaitText(".field-hint", "%d bytes after saving".formatted(saved.length()));
+            assertThat(browser.texts(".field-hint").getFirst()).endsWith(" " + expected.getValue() + " line endings");
+
+            browser.click("button", "Save");
+            awaitSaved();
+            assertThat(valueOf(expected.getKey())).isEqualTo(saved);
+        }
+    }
+
+    @Test
+    void rejectsNewKeyThatClientsCannotReadButEditsExistingOne() throws Exception {
+        open("#/kv");
+        for (String name : List.of("a//b", "../up", "no\u00a0break")) {
+            browser.fill(".new-key input", name);
+            awaitProblem(".new-key input", "Clients could not read this key");
+        }
+        open("#/key/a%2F%2Fb");
+        browser.awaitText("[role=alert]", "cannot be created");
+
+        agent.put(TXN, "[{\"KV\": {\"Verb\": \"set\", \"Key\": \"a//b\"}}]");
+
+        browser.fill("textarea", "edited");
+        browser.click("button", "Save");
+        awaitSaved();
+        browser.awaitText(".field-hint", "6 bytes");
+    }
+
+    @Test
+    void tokenShowsItsPoliciesFirstAndEnterSavesNothing() throws Exception {
+        for (int number = 0; number < 11; number++) {
+            createPolicy("zeta-" + number);
+        }
+        String id = agent.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"zeta-9\"}]}")
+                .path("AccessorID")
+                .asText();
+        open("#/acls/tokens/" + id);
+        browser.awaitText(".properties", "Policy zeta-9");
+        browser.awaitText(".options .option:first-child", "zeta-9");
+        browser.value("addEventListener('submit', () => window.isSubmitted = true)");
+
+        browser.click(".option", "global-management");
+        browser.fill("[aria-label='Filter policies']", "zeta-1");
+        browser.press("Enter", "Tab", "Enter");
+
+        browser.awaitTexts(".options .option:has([value^=zeta])", "zeta-9", "zeta-1", "zeta-10");
+        assertThat(browser.value("window.isSubmitted === true").asBoolean()).isFalse();
+        browser.tabTo("button.primary");
+        browser.press("Enter");
+        browser.awaitText(".properties", "Full access");
+        browser.awaitTexts("form [role=status]", "Saved");
+    }
+
+    @Test
+    void tokenFormRejectsZeroLifetimeAndImpossibleDatacenters() {
+        open("#/acls/tokens/create");
+        browser.fill("[name=ttl]", "0s");
+        awaitProblem("[name=ttl]", "from 1m to 24h");
+        browser.click("button", "Add service identity");
+        browser.fill("[name=datacenters]", "dc1;dc2");
+        awaitProblem("[name=datacenters]", "is not a datacenter name");
+        browser.click("button", "Add node identity");
+        browser.fill("[name=datacenter]", "DC1");
+        awaitProblem("[name=datacenter]", "is not a datacenter name");
+
+        browser.click("a", "Cancel");
+        browser.click("dialog button", "Discard changes");
+        browser.awaitText("h1", "Access control");
+    }
+
+    @Test
+    void policyKeepsStoredDatacenterAndWarnsAboutUnknownOne() throws Exception {
+        String id = createPolicy("scoped");
+        agent.put("/v1/acl/policy/" + id, "{\"Name\": \"scoped\", \"Datacenters\": [\"DC1\"]}");
+        open("#/acls/policies/" + id);
+        browser.fill("[name=datacenters]", "DC1, DC2");
+        awaitProblem("[name=datacenters]", "DC2");
+
+        browser.fill("[name=datacenters]", "DC1, dc1, dc9");
+
+        browser.awaitText(".field-warning", "no datacenter named DC1, dc9.");
+        saveAclObject();
+        assertThat(agent.get("/v1/acl/policy/" + id).text()).contains("[\"DC1\",\"dc1\",\"dc9\"]");
     }
 
     @Test
@@ -169,12 +354,8 @@ final class UiEditingIT {
         open("#/key/stuck");
         browser.click("button", "Delete key");
         browser.value("""
-                const realTimeout = AbortSignal.timeout;
-                AbortSignal.timeout = millis => {
-                    const controller = new AbortController();
-                    window.expire ??= millis > 10_000 ? () => controller.abort(new DOMException('', 'TimeoutError')) : null;
-                    return AbortSignal.any([controller.signal, realTimeout.call(AbortSignal, millis)]);
-                };
+                const realSetTimeout = setTimeout;
+                window.setTimeout = (task, delay) => delay > 10_000 ? (window.expire = task, 0) : realSetTimeout(task, delay);
                 """);
         proxy.hold(TXN);
         browser.click("dialog button", "Delete key");
@@ -234,8 +415,10 @@ final class UiEditingIT {
         browser.awaitText("[role=alert]", "The connection to the agent failed");
 
         proxy.repair();
+        browser.fill("[name=ttl]", "8h");
         browser.click("button", "Create token");
-        browser.awaitText("h1", "Token created");
+        browser.awaitText(".notice", "An earlier attempt had already created this token");
+        browser.awaitText(".properties", "Never");
 
         assertThat(agent.getJson("/v1/acl/tokens"))
                 .filteredOn(token -> token.path("Description").asText().equals("only once"))
@@ -285,6 +468,29 @@ final class UiEditingIT {
         return agent.putJson("/v1/acl/policy", "{\"Name\": \"%s\"}".formatted(name))
                 .path("ID")
                 .asText();
+    }
+
+    private static String createSession(String definition) throws Exception {
+        return agent.putJson("/v1/session/create", definition).path("ID").asText();
+    }
+
+    /** Waits for a field that contains the word, and selects the word. */
+    private static void select(String field, String word) {
+        browser.awaitTrue("""
+                ((field, word, start = field?.value.indexOf(word)) => start >= 0
+                    && (field.focus(), field.setSelectionRange(start, start + word.length), true)
+                )(document.querySelector('%s'), '%s')
+                """.formatted(field, word));
+    }
+
+    /** Waits until a field prevents the submission of its form with the message. */
+    private static void awaitProblem(String field, String message) {
+        browser.awaitTrue("document.querySelector('%s').validationMessage.includes('%s')".formatted(field, message));
+    }
+
+    private static void saveAclObject() {
+        browser.click("button", "Save");
+        browser.awaitTexts("form [role=status]", "Saved");
     }
 
     private static String valueOf(String key) throws Exception {

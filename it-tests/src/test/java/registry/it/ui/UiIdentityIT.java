@@ -120,6 +120,53 @@ final class UiIdentityIT {
     }
 
     @Test
+    void signedInTabSendsNoAnonymousRequest() throws Exception {
+        try (Browser tab = browser.newTab()) {
+            // Without long timers, the tab waits for the token however busy the host is.
+            tab.runBeforeEachPage("""
+                    const [realFetch, realSetTimeout] = [fetch, setTimeout];
+                    window.setTimeout = (task, delay) => delay > 1000 ? 0 : realSetTimeout(task, delay);
+                    window.anonymous = [];
+                    window.fetch = (url, init) => {
+                        init.headers['X-Consul-Token'] || anonymous.push(url.pathname);
+                        return realFetch(url, init);
+                    };
+                    """);
+            tab.open(proxy.uiUrl() + "#/acls");
+            tab.awaitText("tr", "Initial Management Token");
+            switchTo(browser, createToken("auditor", "acl = \"read\""));
+            tab.awaitText("tr:has(.tag)", "auditor Your token");
+
+            assertThat(tab.value("anonymous")).isEmpty();
+        }
+    }
+
+    @Test
+    void asksToSignInIfNoOtherTabHasTheToken() {
+        browser.value("window.name = ''; location.reload()");
+
+        browser.awaitText("h1", "Sign in");
+    }
+
+    @Test
+    void destroyDialogSaysThatKeysMayBeHidden() throws Exception {
+        String session = agent.putJson("/v1/session/create", "{\"Behavior\": \"delete\"}")
+                .path("ID")
+                .asText();
+        agent.put("/v1/kv/pg/leader?acquire=" + session, "");
+        agent.put("/v1/kv/pg/members/pg1?acquire=" + session, "");
+        switchTo(browser, createToken("member", """
+                session_prefix "" { policy = "write" }
+                key_prefix "pg/members/" { policy = "read" }
+                """));
+        browser.click("header a", "Sessions");
+
+        browser.click("button", "Destroy");
+
+        browser.awaitText("dialog", "holds pg/members/pg1. It may hold keys that your token cannot read");
+    }
+
+    @Test
     void draftOutlastsTokenButReturnsOnlyWithPermissionToReadIt() throws Exception {
         JsonNode writer = createToken("writer", "key_prefix \"\" { policy = \"write\" }");
         switchTo(browser, writer);
@@ -192,8 +239,8 @@ final class UiIdentityIT {
     }
 
     @Test
-    void otherDatacenterAsksForItsOwnTokenAndShowsOnlyItsData() throws Exception {
-        try (AgentProcess _ = server("dc2", "root2", DC2_PORTS, DC1_PORTS)) {
+    void otherDatacenterAsksForItsOwnTokenAndIsUnknownWhileUnreachable() throws Exception {
+        try (AgentProcess dc2 = server("dc2", "root2", DC2_PORTS, DC1_PORTS)) {
             await().until(() -> agent.getJson("/v1/catalog/datacenters").size() == 2);
             browser.open("http://" + agent.http() + "/ui/");
             signIn(browser, ROOT);
@@ -205,6 +252,22 @@ final class UiIdentityIT {
             browser.assertNothingIsClipped();
             browser.value("location.hash = '#/acls/denials'");
             browser.awaitText(".empty", "Only the agents of dc2");
+
+            browser.click("header a", "Overview");
+            browser.awaitText(".total:last-child", "No spare server");
+            dc2.kill();
+            browser.awaitText(".total:last-child:has(.unknown)", "Health unknown");
+            for (String page : List.of("Overview", "Services", "Nodes", "Cluster")) {
+                browser.click("header a", page);
+                browser.awaitText("header [aria-current]", page);
+                assertThat(browser.texts("main .status.critical, header .counter"))
+                        .isEmpty();
+                assertThat(browser.texts("main").getFirst()).doesNotContain("No leader");
+            }
+
+            browser.open("http://" + agent.http() + "/ui/?dc=dc2&reloaded#/cluster");
+            browser.awaitText(".empty", "The state of the servers is unknown");
+            assertThat(browser.texts("main").getFirst()).doesNotContain("last known state");
         }
     }
 

@@ -111,7 +111,7 @@ final class UiOutageIT {
     }
 
     @Test
-    void overviewDistinguishesUnreachableAgentFromMissingLeader() throws Exception {
+    void leaderIsUnknownWhileAgentOrServersAreUnreachable() throws Exception {
         Browser.assumeInstalled();
         Path config = Files.writeString(dir.resolve("agent.hcl"), "ui_config { enabled = true }");
         try (TestCluster cluster =
@@ -127,12 +127,13 @@ final class UiOutageIT {
 
             cluster.agent("s1").kill();
             client.start();
-            browser.awaitText(failureTolerance, "No leader");
+            browser.awaitTrue("!document.querySelector('h1').innerText.includes('serves this page')");
+            browser.awaitText(failureTolerance, "Health unknown");
         }
     }
 
     @Test
-    void removesFailedServerCompletely() throws Exception {
+    void removesFailedServerCompletelyAndReportsLaterLossOfQuorum() throws Exception {
         Browser.assumeInstalled();
         try (Cluster cluster = Cluster.of(3)
                         .onLoopback()
@@ -151,6 +152,12 @@ final class UiOutageIT {
             browser.click("header a", "Cluster");
             browser.awaitText(".subtitle", "2 of 2 servers available");
             browser.awaitTexts(".problem");
+
+            cluster.nodes().stream()
+                    .filter(node -> !node.equals(leader) && !node.equals(cluster.node(failed)))
+                    .forEach(Node::kill);
+            browser.click("header a", "Overview");
+            browser.awaitText(".total:last-child:has(.critical)", "No leader");
             browser.assertNoErrors();
         }
     }

@@ -207,7 +207,8 @@ final class UiProblemsIT {
 
         browser.value("window.fetch = async () => new Response('No server', {status: 500})");
 
-        browser.awaitText("h1", "The health summary is unavailable");
+        browser.awaitTexts("h1", "Unknown Cluster health is unknown");
+        browser.awaitText(".problem.unknown", "The health summary is unavailable");
         assertThat(browser.texts(".problem-detail"))
                 .containsExactly("No server", problems.getFirst().detail());
         assertThat(browser.texts(".advice, .problem button")).isEmpty();

@@ -56,10 +56,16 @@ function ActionForm(props) {
     const {isRemote, title, onClose} = props;
     const [reason, setReason] = useState('');
     const [typed, setTyped] = useState('');
-    const canRun = !isRemote && (confirmation === undefined || typed === confirmation);
+    const [isOutdated, setOutdated] = useState(false);
+    const canRun =
+        !isRemote && !isOutdated && (confirmation === undefined || typed === confirmation);
     const submission = useSubmission(async () => {
         if (canRun) {
-            await run(reason);
+            await run(reason).catch(error => {
+                // The dialog keeps its version of the data, so a retry would conflict again.
+                setOutdated(error.status === 409);
+                throw error;
+            });
             onClose();
         }
     });

@@ -1,5 +1,6 @@
 // Form controls.
-import {useState} from '../vendor/preact.js';
+import {useLayoutEffect, useRef, useState} from '../vendor/preact.js';
+import {replaceText} from '../lib/caret.js';
 import {html} from '../lib/html.js';
 
 /** A labeled control. The child is the input element. */
@@ -10,14 +11,25 @@ export const Field = ({label, hint, children}) => html`
         ${hint && html`<span class="field-hint">${hint}</span>`}
     </label>`;
 
-/** A text input that passes its new value to `onChange`. Other properties become attributes. */
-export const TextInput = ({value, onChange, ...attributes}) => html`
+/** Returns a ref that gives a field its text and its validation message. */
+function useControl(text, problem) {
+    const field = useRef();
+    useLayoutEffect(() => {
+        replaceText(field.current, text);
+        field.current.setCustomValidity(problem || '');
+    });
+    return field;
+}
+
+/**
+ * A text input that passes its new value to `onChange`. While it has a `problem`, the browser shows
+ * that message instead of submitting the form. Other properties become attributes.
+ */
+export const TextInput = ({value, onChange, problem, ...attributes}) => html`
     <input type="text" autocomplete="off" autocapitalize="off" spellcheck=${false} ...${attributes}
-        value=${value ?? ''} onInput=${event => onChange(event.target.value)}/>`;
+        ref=${useControl(value ?? '', problem)} onInput=${event => onChange(event.target.value)}/>`;
 
-const NO_SPACE_IN_NAME = String.raw`(?!.*[^\s,]\s+[^\s,]).*`;
-
-const splitList = text => text.split(/[\s,]+/).filter(Boolean);
+const splitList = text => text.split(',').map(item => item.trim()).filter(Boolean);
 
 /** A text input for an array of names, which the user separates with commas. */
 export function ListInput({value, onChange, ...attributes}) {
@@ -29,9 +41,7 @@ export function ListInput({value, onChange, ...attributes}) {
         setTyped(next);
         onChange(splitList(next));
     };
-    return html`
-        <${TextInput} ...${attributes} value=${text} onChange=${update} pattern=${NO_SPACE_IN_NAME}
-            title="Separate names with commas. A name cannot contain a space."/>`;
+    return html`<${TextInput} ...${attributes} value=${text} onChange=${update}/>`;
 }
 
 /** A monospaced text area that grows with its content. */
@@ -39,5 +49,5 @@ export function CodeInput({value, onChange, ...attributes}) {
     const rows = Math.min(30, Math.max(8, value.split('\n').length + 1));
     return html`
         <textarea spellcheck=${false} rows=${rows} ...${attributes}
-            value=${value} onInput=${event => onChange(event.target.value)}/>`;
+            ref=${useControl(value)} onInput=${event => onChange(event.target.value)}/>`;
 }

@@ -18,7 +18,7 @@ function HexDump({bytes}) {
         lines.push(`${hex(offset, 4)}  ${row.join(' ')}`);
     }
     return html`
-        <pre tabindex="0">${lines.join('\n')}</pre>
+        <pre class="hex-dump" tabindex="0">${lines.join('\n')}</pre>
         ${end < bytes.length && html`
             <p class="footnote">Only the first ${formatNumber(end)} bytes are shown.</p>`}`;
 }

@@ -11,7 +11,9 @@ import {
     setSearch,
 } from '../lib/router.js';
 import {
+    displayedTime,
     hasNoLeader,
+    hasPageData,
     healthSummary,
     isPaused,
     isStale,
@@ -138,6 +140,8 @@ const PhoneIdentity = () => currentToken() && html`
 const HealthAnnouncement = () =>
     html`<p class="visually-hidden" role="status">${sanitize(healthSummary()?.Message)}</p>`;
 
+const STALE_DATA_CAUSES = ['no_leader', 'summary_unavailable'];
+
 const sentence = text => text.endsWith('.') ? `${text} ` : `${text}. `;
 
 /** Warns that the data is stale. `showsSummary` is true if the page already shows the cause. */
@@ -145,19 +149,20 @@ function StaleDataBanner({showsSummary}) {
     const error = staleDataError();
     let text;
     if (hasNoLeader()) {
-        const {Message, Problems} = healthSummary();
+        const {Message, Problems, Totals} = healthSummary();
         const {Detail, Since, Advice = []} =
-            Problems.find(problem => problem.Kind === 'no_leader') ?? {};
+            Problems.find(problem => STALE_DATA_CAUSES.includes(problem.Kind)) ?? {};
         const steps = Advice.map(({Text, Command}) => Command ? `${Text}: ${Command}` : Text);
         const parts = showsSummary ? [] : [Message, Detail, ...steps];
         const cause = parts.filter(Boolean).map(sentence).join('');
         const since = lastLeaderContact() || Since;
         const time = isKnownTime(since) ? `, from ${formatTime(since)}` : '';
-        text = `${cause}Showing the last known state${time}.`;
+        const showsState = hasPageData() || (showsSummary && Totals);
+        text = showsState ? `${cause}Showing the last known state${time}.` : cause;
     } else if (error) {
         text = `This page has not been updated since ${formatTime(error.since)}: ${error.message}`;
     } else if (isPaused()) {
-        text = 'Live updates are paused.';
+        text = `Live updates are paused. Showing the state from ${formatTime(displayedTime())}.`;
     }
     return text
         ? html`<div class="notice warning" role="alert">${sanitize(text)}</div>`

@@ -99,7 +99,7 @@ export function NotFound({result, item}) {
  */
 export function ListResult({result, items, resource, name, empty, children}) {
     const canRead = usePermission(resource, 'read', name);
-    if (result.data === undefined) {
+    if (result.data === undefined || (canRead === undefined && !result.data?.length)) {
         return html`<${Pending} result=${result}/>`;
     }
     const isComplete = canRead && !result.filtered;

@@ -141,12 +141,13 @@ export async function createObject(kind, {edits, accessorId}) {
 
 /**
  * Creates a token. The UI chooses the accessor ID, so that a retry after a lost response returns
- * the token of the first attempt instead of creating another one.
+ * the token of the first attempt instead of creating another one. That token has the property
+ * `isFromEarlierAttempt`.
  */
 const createToken = (token, AccessorID) => putJson(aclPath(TOKEN), {...token, AccessorID})
     .catch(async error => {
         const created = error.status && await getJson(aclPath(TOKEN, AccessorID)).catch(() => null);
-        return created || Promise.reject(error);
+        return created ? {...created, isFromEarlierAttempt: true} : Promise.reject(error);
     });
 
 /** Returns a random UUID. `crypto.randomUUID` is not available over plain HTTP. */

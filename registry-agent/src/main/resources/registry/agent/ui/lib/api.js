@@ -1,6 +1,6 @@
 // Requests to the agent's HTTP API.
 import {baseUrl, remoteDatacenter} from './config.js';
-import {storedToken} from './token.js';
+import {tokenForRequest} from './token.js';
 
 const TOKEN_HEADER = 'X-Consul-Token';
 const POLL_TIMEOUT_MILLIS = 8_000;
@@ -40,10 +40,11 @@ const isFiltered = response => response.headers.has('X-Consul-Results-Filtered-B
 
 const statusOf = response => Number(response.headers.get(STATUS_HEADER) ?? response.status);
 
-/** An error response from the agent. The message is the response body. */
+/** An error response from the agent. The message is the body, unless that is empty or HTML. */
 export class ApiError extends Error {
     constructor(response, body) {
-        super(body || `The agent responded with status ${statusOf(response)}`);
+        const isProxyPage = response.headers.get('Content-Type')?.startsWith('text/html');
+        super(body && !isProxyPage ? body : `The request failed with status ${statusOf(response)}`);
         this.status = statusOf(response);
         this.filtered = isFiltered(response);
     }
@@ -63,31 +64,49 @@ class ConnectionError extends Error {
 }
 
 /**
+ * Fetches a response and its body. The timeout restarts whenever data arrives, so that a large
+ * response also loads on a slow link.
+ */
+async function fetchText(target, {signal, ...init}, timeoutMillis) {
+    const timeout = new AbortController();
+    const expire = () => timeout.abort(new DOMException('No data received', 'TimeoutError'));
+    let timer = setTimeout(expire, timeoutMillis);
+    const progress = new TransformStream({
+        transform(chunk, output) {
+            clearTimeout(timer);
+            timer = setTimeout(expire, timeoutMillis);
+            output.enqueue(chunk);
+        },
+    });
+    try {
+        const signals = [timeout.signal, signal].filter(Boolean);
+        const response = await fetch(target, {...init, signal: AbortSignal.any(signals)});
+        return {response, text: await new Response(response.body?.pipeThrough(progress)).text()};
+    } catch (cause) {
+        throw new ConnectionError(init.method, timeout.signal.reason ?? cause);
+    } finally {
+        clearTimeout(timer);
+    }
+}
+
+/**
  * Sends a request to the agent, and reads the whole response.
  *
- * @param {{body?: string, signal?: AbortSignal, token?: string}} options `signal` replaces the
- *     default timeout
+ * @param {{body?: string, signal?: AbortSignal, timeoutMillis?: number, token?: string}} options
  * @returns {Promise<{text: string, filtered: boolean}>} a successful response
  * @throws {ApiError} if the response has an error status
  * @throws {ConnectionError} if the connection fails or the request times out
  */
 export async function request(method, path, options = {}) {
-    const {body, token = storedToken()} = options;
+    const {body, signal, timeoutMillis = REQUEST_TIMEOUT_MILLIS} = options;
+    const token = options.token ?? await tokenForRequest();
     const headers = {
         'X-Registry-Path': 'exact',
         [STATUS_HEADER]: 'header',
         ...(token && {[TOKEN_HEADER]: token}),
     };
-    const fail = cause => Promise.reject(new ConnectionError(method, cause));
-    const response = await fetch(absoluteUrl(path), {
-        method,
-        body,
-        signal: options.signal ?? AbortSignal.timeout(REQUEST_TIMEOUT_MILLIS),
-        headers,
-        cache: 'no-store',
-        redirect: 'error',
-    }).catch(fail);
-    const text = await response.text().catch(fail);
+    const init = {method, body, signal, headers, cache: 'no-store', redirect: 'error'};
+    const {response, text} = await fetchText(absoluteUrl(path), init, timeoutMillis);
     if (GATEWAY_ERRORS.includes(response.status)) {
         throw new ConnectionError(method);
     }
@@ -97,9 +116,8 @@ export async function request(method, path, options = {}) {
     return {text, filtered: isFiltered(response)};
 }
 
-/** Returns a signal for a background request, which aborts with `signal` or after a timeout. */
-export const withTimeout = signal =>
-    AbortSignal.any([signal, AbortSignal.timeout(POLL_TIMEOUT_MILLIS)]);
+/** Returns the options of a background request, which has a shorter timeout. */
+export const inBackground = signal => ({signal, timeoutMillis: POLL_TIMEOUT_MILLIS});
 
 export const getJson = async (path, options) =>
     JSON.parse((await request('GET', path, options)).text);

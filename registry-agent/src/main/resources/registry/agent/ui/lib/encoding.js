@@ -25,6 +25,11 @@ export const decodeText = bytes => bytes.includes(0) ? null : decodeUtf8(bytes);
 export const withLineEndingsOf = (original, text) =>
     original.includes('\r\n') ? text.replaceAll('\n', '\r\n') : text;
 
+/** Names the line endings of an editable text, or returns '' if it has only one line. */
+export function describeLineEndings(text) {
+    return text.includes('\n') ? `${text.includes('\r\n') ? 'CRLF' : 'LF'} line endings` : '';
+}
+
 /** Returns why editing a text in a textarea would also change other parts of it, or ''. */
 export const whyNotEditable = text => withLineEndingsOf(text, text.replace(/\r\n?/g, '\n')) === text
     ? ''

@@ -40,6 +40,9 @@ export const tokenName = token => token.Description || `Token ${token.AccessorID
  * @throws {Error} if the token does not exist or cannot be verified
  */
 export async function signIn(secret) {
+    if (!secret) {
+        throw new Error('The token is empty. Enter its secret ID.');
+    }
     if (/[^ -~]/.test(secret)) {
         throw new Error('The token contains a typographic or invisible character. '
             + 'Copy the secret ID again, without quotation marks.');

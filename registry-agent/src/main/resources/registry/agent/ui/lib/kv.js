@@ -1,25 +1,52 @@
-// Writes to the KV store.
-import {request} from './api.js';
+// Key names, and requests to the KV store.
+import {request, url} from './api.js';
 import {shellArgument} from './format.js';
 
 /** The characters that the agent accepts in a path. */
 const PRINTABLE = /^[ \p{L}\p{M}\p{N}\p{P}\p{S}]+$/u;
 
 const CHANGED_MEANWHILE = 'Nothing was changed, because the key has a newer version than the one '
-    + 'that you saw. Review it, and try again.';
+    + 'that you saw. Review that version first.';
+
+/** Returns why the CLI and the path of an HTTP request cannot address a key, or ''. */
+export function whyNotAddressable(key) {
+    if (/\/\/|\/\.\.?(\/|$)/.test(`/${key}`)) {
+        return 'Clients could not read this key, because a part of its path is empty, "." or "..".';
+    }
+    return PRINTABLE.test(key)
+        ? ''
+        : 'Clients could not read this key, because it has an invisible or special character.';
+}
 
 /**
  * Returns `registry kv SUBCOMMAND KEY REST…`, or an empty string if the CLI cannot address the key
  * or prefix. The CLI removes a leading slash, so it would take the prefix "/" for the whole store.
  */
-export const kvCommand = (subcommand, key, ...rest) =>
-    PRINTABLE.test(key) && !/\/\/|\/\.\.?(\/|$)/.test(`/${key}`)
-        ? ['registry kv', subcommand, shellArgument(key), ...rest].join(' ')
-        : '';
+export const kvCommand = (subcommand, key, ...rest) => whyNotAddressable(key)
+    ? ''
+    : ['registry kv', subcommand, shellArgument(key), ...rest].join(' ');
 
 /** Returns the command that deletes one version of a key. */
 export const deleteKeyCommand = (key, index) =>
     kvCommand(`delete -cas -modify-index=${index}`, key);
+
+/**
+ * Reads the keys under a prefix. Unlike a subscription, this also works while updates are paused.
+ *
+ * @param {string} options the query string, such as "keys"
+ * @returns {Promise<{items: Array, filtered: boolean}>} `filtered` is set if ACLs hid any items
+ */
+export async function readPrefix(prefix, options) {
+    try {
+        const {text, filtered} = await request('GET', url`/v1/kv/${prefix}?` + options);
+        return {items: JSON.parse(text), filtered};
+    } catch (error) {
+        if (error.status !== 403 && error.status !== 404) {
+            throw error;
+        }
+        return {items: [], filtered: error.status === 403 || error.filtered};
+    }
+}
 
 /**
  * Runs one KV operation as a transaction. Unlike the path of a KV request, a transaction can

@@ -1,12 +1,13 @@
 // Checks the permissions of the current token.
 import {useEffect, useState} from '../vendor/preact.js';
-import {request, withTimeout} from './api.js';
+import {inBackground, request} from './api.js';
 import {areAclsDisabled} from './identity.js';
 import {aclIndex, healthSummary} from './store.js';
 import {storedToken} from './token.js';
 
 /**
- * Returns whether the current token has a permission, or undefined while that is not known.
+ * Returns whether the current token has a permission: undefined until the first response, and null
+ * if the request failed.
  *
  * @param {string} resource an ACL resource, such as "key" or "acl"
  * @param {'read'|'write'} access
@@ -21,10 +22,9 @@ export function usePermission(resource, access, name = '') {
         }
         const controller = new AbortController();
         const body = JSON.stringify([{Resource: resource, Segment: name, Access: access}]);
-        const signal = withTimeout(controller.signal);
-        request('POST', '/v1/internal/acl/authorize', {body, signal})
+        request('POST', '/v1/internal/acl/authorize', {body, ...inBackground(controller.signal)})
             .then(({text}) => JSON.parse(text)[0].Allow)
-            .catch(() => undefined)
+            .catch(() => null)
             .then(result => controller.signal.aborted || setAllowed(result));
         return () => controller.abort();
     }, [resource, access, name, disabled, healthSummary()?.Leader, storedToken(), aclIndex()]);

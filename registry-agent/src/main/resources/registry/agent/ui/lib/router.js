@@ -40,7 +40,7 @@ export function currentRoute() {
 
 function paramsOf(section, segments) {
     if (!['kv', 'key'].includes(section) || segments.length === 0) {
-        return segments;
+        return segments.join('/') ? segments : [];
     }
     // A key is a single parameter, even if its slashes are not encoded.
     const name = segments.join('/');

@@ -10,7 +10,7 @@
 // Paths that those indexes do not cover are polled. The health summary has its own loop, because it
 // must report a lost quorum while other requests still wait for a leader. A hidden or paused tab
 // sends no requests.
-import {getJson, request, withParameter, withTimeout} from './api.js';
+import {getJson, inBackground, request, withParameter} from './api.js';
 
 const POLL_INTERVAL_MILLIS = 5_000;
 const AGENT_UNREACHABLE = 'The agent that serves this page is not responding';
@@ -39,6 +39,7 @@ let summary;
 let leaderSeenAt = 0;
 let pollsRestartedAt = 0;
 let paused = false;
+let pausedAt = 0;
 let resetCount = 0;
 let listener = () => {};
 
@@ -47,7 +48,8 @@ export const query = path => results.get(path) ?? {};
 
 /**
  * Returns the latest result of /v1/health/summary, or undefined until it has loaded. If the request
- * failed, the summary describes the error.
+ * failed, the summary describes the error. If no server has evaluated it, `disconnected` is set:
+ * `Leader` is then false, but the datacenter may well have a leader.
  */
 export const healthSummary = () => summary;
 
@@ -68,6 +70,14 @@ export const keysIndex = () => indexes.Keys;
 export const tokenGeneration = () => resetCount;
 
 export const isPaused = () => paused;
+
+/** Returns the time that the page shows, which stands still while updates are paused. */
+export const displayedTime = () => paused ? pausedAt : Date.now();
+
+/** Returns whether the page has received any of the data that it shows. */
+export const hasPageData = () => watchedPaths.length > 0
+    ? watchedPaths.some(path => query(path).data !== undefined)
+    : Boolean(summary?.Totals);
 
 /** Returns whether the summary reports no leader, or could not be fetched. */
 export const hasNoLeader = () => summary?.Leader === false;
@@ -113,6 +123,7 @@ export function subscribe(watched, polled) {
 const isSubscribed = path => watchedPaths.includes(path) || polledPaths.includes(path);
 
 export function togglePause() {
+    pausedAt = Date.now();
     paused = !paused;
     restartLoops();
     listener();
@@ -120,6 +131,7 @@ export function togglePause() {
 
 /** Fetches everything again after a change, even while updates are paused. Never rejects. */
 export async function refresh() {
+    pausedAt = Date.now();
     restartLoops();
     const {signal} = summaryLoop;
     await Promise.all([
@@ -247,7 +259,7 @@ function fetchIndexes(minIndex, signal) {
     // server that has lost contact with the leader.
     const consistency = hasNoLeader() ? 'stale' : 'stale&max_stale=5s';
     const path = `/v1/internal/ui/indexes?${consistency}&wait=2s&index=${minIndex}`;
-    return getJson(path, {signal: withTimeout(signal)}).catch(() => ({}));
+    return getJson(path, inBackground(signal)).catch(() => ({}));
 }
 
 const messageOf = error => error.status ? error.message : AGENT_UNREACHABLE;
@@ -260,7 +272,7 @@ async function pollSummary(signal) {
 }
 
 async function fetchSummary(signal) {
-    const next = await getJson('/v1/health/summary', {signal: withTimeout(signal)})
+    const next = await getJson('/v1/health/summary', inBackground(signal))
         .catch(summaryOfError);
     if (signal.aborted) {
         return;
@@ -288,7 +300,7 @@ function withLastKnownState(next, previous) {
         .map(problem => ({...problem, Advice: [], Dismissible: false}));
     const Problems = [...next.Problems, ...lastProblems];
     const {ServiceStates, ServerStates} = previous ?? {};
-    return {...previous, disconnected: false, ...next, Problems, ServiceStates, ServerStates};
+    return {...previous, ...next, disconnected: true, Problems, ServiceStates, ServerStates};
 }
 
 function summaryOfError(error) {
@@ -297,20 +309,20 @@ function summaryOfError(error) {
         return {State: 'unknown', Message, Leader: true, Complete: false, Problems: []};
     }
     if (!error.status) {
-        return {State: 'down', Message, Leader: false, Problems: [], disconnected: true};
+        return {State: 'down', Message, Leader: false, Problems: []};
     }
     const problem = {
         ID: 'servers',
-        Kind: 'no_leader',
+        Kind: 'summary_unavailable',
         Subject: 'servers',
-        State: 'down',
+        State: 'unknown',
         Title: 'The health summary is unavailable',
         Detail: Message,
         Advice: [],
         Causes: [],
         Services: [],
     };
-    return {State: 'down', Message: problem.Title, Leader: false, Problems: [problem]};
+    return {State: 'unknown', Message: problem.Title, Leader: false, Problems: [problem]};
 }
 
 /** Parses a response. The flags of keys become strings, because a number would round them. */
@@ -323,7 +335,7 @@ async function fetchResult(path, signal) {
     const target = hasNoLeader() ? withParameter(path, 'stale') : path;
     let result;
     try {
-        const {text, filtered} = await request('GET', target, {signal: withTimeout(signal)});
+        const {text, filtered} = await request('GET', target, inBackground(signal));
         result = {data: parse(path, text), filtered, index};
     } catch (error) {
         result = error.status === 404

@@ -3,7 +3,7 @@
 // Each sign-in and sign-out leaves a stamp in local storage. A tab that finds a new stamp drops its
 // secret. Unlike a broadcast, this also reaches a tab that the browser has unloaded to save memory.
 // A tab without a secret requests one on a broadcast channel, and accepts it only from a tab that
-// has seen the same stamps.
+// has seen the same stamps. Until then it holds its API requests, which would be anonymous.
 //
 // The secret must survive a reload, but browsers write session storage to disk. Each tab therefore
 // encrypts the secret with a one-time pad, which it keeps in window.name. That property survives a
@@ -18,7 +18,14 @@ const SIGN_OUT_KEY = `sign-out ${baseUrl.pathname}`;
 /** Precedes the secret, to detect that the pad was lost or that another site has replaced it. */
 const MARKER = 'secret:';
 
+/** How long a tab waits for the secret. No response arrives if all signed-in tabs were closed. */
+const OFFER_TIMEOUT_MILLIS = 1_500;
+
 const channel = new BroadcastChannel(TOKEN_KEY);
+
+/** Resolves when this tab no longer expects the secret from another tab. */
+let offer = Promise.resolve();
+let stopWaiting = () => {};
 
 const xor = (bytes, pad) => bytes.map((byte, position) => byte ^ pad[position]);
 const parseBytes = text => Uint8Array.from(text.split(','), Number);
@@ -29,6 +36,9 @@ export function storedToken() {
     const text = new TextDecoder().decode(xor(encrypted, parseBytes(window.name)));
     return text.startsWith(MARKER) ? text.slice(MARKER.length) : '';
 }
+
+/** Returns {@link storedToken}, after waiting for the secret if another tab may have it. */
+export const tokenForRequest = () => offer.then(storedToken);
 
 /** Sets the secret of this tab only. An empty string removes it. */
 function storeToken(secret) {
@@ -47,6 +57,7 @@ export function setTokenInAllTabs(secret) {
     localStorage.setItem(SIGN_IN_KEY, `${Date.now()} ${config.datacenter}`);
     applyStamp(SIGN_IN_KEY);
     storeToken(secret);
+    stopWaiting();
 }
 
 export function removeTokenFromAllTabs() {
@@ -67,9 +78,17 @@ function applyStamp(key) {
 
 const seenStamps = () => [SIGN_IN_KEY, SIGN_OUT_KEY].map(key => sessionStorage.getItem(key)).join();
 
+const stampTime = key => Number.parseInt(sessionStorage.getItem(key) ?? '0');
+
 function requestToken() {
-    if (!storedToken()) {
-        channel.postMessage({request: true});
+    stopWaiting();
+    if (storedToken()) {
+        return;
+    }
+    channel.postMessage({request: true});
+    if (stampTime(SIGN_IN_KEY) > stampTime(SIGN_OUT_KEY)) {
+        ({promise: offer, resolve: stopWaiting} = Promise.withResolvers());
+        setTimeout(stopWaiting, OFFER_TIMEOUT_MILLIS);
     }
 }
 
@@ -85,8 +104,8 @@ export function connectTabs({onChange, onSignOut}) {
             onSignOut();
         }
         if (signedOut || signedIn) {
-            onChange();
             requestToken();
+            onChange();
         }
     };
     // A page in the back/forward cache receives no storage events.
@@ -98,6 +117,7 @@ export function connectTabs({onChange, onSignOut}) {
             channel.postMessage({offer: storedToken(), stamps: seenStamps()});
         } else if (data.offer && data.stamps === seenStamps() && !storedToken()) {
             storeToken(data.offer);
+            stopWaiting();
             onChange();
         }
     };

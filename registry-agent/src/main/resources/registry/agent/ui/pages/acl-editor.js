@@ -24,6 +24,7 @@ import {usePermission} from '../lib/permissions.js';
 import {cancelNavigation, navigate, useSecretGuard} from '../lib/router.js';
 import {query, refresh} from '../lib/store.js';
 import {PolicyFields, RoleFields, TEMPLATES, TokenFields} from '../components/acl-fields.js';
+import {Grants} from '../components/acl-grants.js';
 import {Action} from '../components/action.js';
 import {Conflict} from '../components/conflict.js';
 import {Copyable} from '../components/copy.js';
@@ -63,7 +64,7 @@ const isUsedByOwnToken = (kind, id) => currentToken()
     && grantsTo(currentToken(), kind, id, query(ROLE.listPath).data ?? []);
 
 /** Applies the page's draft to the stored object, and discards a draft that changes nothing. */
-function useDraft(path, stored) {
+function useDraft(path, stored, accessorId) {
     const draft = draftAt(path) ?? NO_DRAFT;
     const lists = {Policies: query(POLICY.listPath).data, Roles: query(ROLE.listPath).data};
     const {merged, edited, conflicts} = mergeDraft(stored, draft, lists);
@@ -76,7 +77,7 @@ function useDraft(path, stored) {
     const update = fields => setDraft(path, {
         edits: {...onlyEdited(draft.edits), ...fields},
         base: {...stored, ...onlyEdited(draft.base)},
-        accessorId: randomId(),
+        accessorId,
     });
     const keep = () => setDraft(path, {edits: onlyEdited(draft.edits), base: stored});
     return {draft, stored, merged, edited, conflicts, update, keep};
@@ -88,11 +89,19 @@ const Header = ({kind, title, children}) => html`
         html`<a href=${aclHref(kind)}>${capitalize(kind.plural)}</a>`,
     ]}>${children}<//>`;
 
+/** Keeps Enter in a filter, checkbox or other field from saving permissions. */
+function preventImplicitSubmission(event) {
+    if (event.key === 'Enter' && event.target.matches('input')) {
+        event.preventDefault();
+    }
+}
+
 /** The form for a token, policy or role. The children are the notices and buttons. */
 function ObjectForm({kind, id, editor: {stored, merged, update}, submission, readOnly, children}) {
     return html`
         <${Form} class="form card stack" submission=${submission}>
-            <fieldset class="stack" disabled=${readOnly || submission.busy}>
+            <fieldset class="stack" disabled=${readOnly || submission.busy}
+                onKeyDown=${preventImplicitSubmission}>
                 <${FIELDS.get(kind)} draft=${merged} stored=${stored} update=${update}
                     isNew=${!id} isBuiltIn=${kind.builtInIds.includes(id)}/>
             </fieldset>
@@ -102,7 +111,7 @@ function ObjectForm({kind, id, editor: {stored, merged, update}, submission, rea
 
 function CreatePage({path, kind}) {
     const [createdToken, setCreatedToken] = useState();
-    const [accessorId] = useState(randomId);
+    const [accessorId] = useState(() => draftAt(path)?.accessorId ?? randomId());
     const submission = useSubmission(async () => {
         const created = await createObject(kind, draftAt(path) ?? {...NO_DRAFT, accessorId});
         if (kind === TOKEN) {
@@ -119,19 +128,29 @@ function CreatePage({path, kind}) {
         <${Header} kind=${kind} title="Create ${kind.singular}"/>
         ${missingList()
             ? html`<${Pending} result=${missingList()}/>`
-            : html`<${CreateForm} path=${path} kind=${kind} submission=${submission}/>`}`;
+            : html`
+                <${CreateForm} path=${path} kind=${kind} accessorId=${accessorId}
+                    submission=${submission}/>`}`;
 }
 
-const CreateForm = ({path, kind, submission}) => html`
-    <${ObjectForm} kind=${kind} editor=${useDraft(path, {})} submission=${submission}
-        readOnly=${config.readOnly}>
-        <${ErrorNotice} message=${submission.error}/>
-        ${!config.readOnly && html`
-            <div class="actions">
-                <${SubmitButton} submission=${submission}>Create ${kind.singular}<//>
-                ${!submission.busy && html`<a class="button" href=${aclHref(kind)}>Cancel</a>`}
-            </div>`}
-    <//>`;
+function CreateForm({path, kind, accessorId, submission}) {
+    const isDenied = usePermission('acl', 'write') === false;
+    const readOnly = isDenied || config.readOnly;
+    return html`
+        ${isDenied && html`
+            <${Notice} status="warning">
+                To create a ${kind.singular}, your token needs <code>acl = "write"</code>.
+            <//>`}
+        <${ObjectForm} kind=${kind} editor=${useDraft(path, {}, accessorId)}
+            submission=${submission} readOnly=${readOnly}>
+            <${ErrorNotice} message=${submission.error}/>
+            ${!readOnly && html`
+                <div class="actions">
+                    <${SubmitButton} submission=${submission}>Create ${kind.singular}<//>
+                    ${!submission.busy && html`<a class="button" href=${aclHref(kind)}>Cancel</a>`}
+                </div>`}
+        <//>`;
+}
 
 function NewSecret({token}) {
     useSecretGuard();
@@ -139,6 +158,12 @@ function NewSecret({token}) {
     useLayoutEffect(discardDraft, []);
     return html`
         <${Header} kind=${TOKEN} title="Token created"/>
+        ${token.isFromEarlierAttempt && html`
+            <${Notice} status="warning">
+                An earlier attempt had already created this token, so any later edits were not
+                applied. Check its permissions and expiration time.
+            <//>
+            <${TokenProperties} token=${token}/>`}
         <div class="form card stack">
             <${Notice} status="warning" role="status">
                 Copy the secret now. The web UI does not show it again.
@@ -215,6 +240,7 @@ function EditForm({path, kind, stored, isDeleted, loadError}) {
                 This ${kind.singular} may be out of date: ${sanitize(loadError.message)}
             <//>`}
         ${kind === TOKEN && html`<${TokenProperties} token=${stored}/>`}
+        ${kind === ROLE && html`<${Properties} entries=${[permissionsEntry(stored)]}/>`}
         <${ObjectForm} kind=${kind} id=${id} editor=${editor} submission=${submission}
             readOnly=${readOnly}>
             ${changesPermissions && isUsedByOwnToken(kind, id) && html`
@@ -243,8 +269,12 @@ const display = value => typeof value === 'string' ? value : JSON.stringify(valu
 const describeFields = (object, fields) =>
     sanitize(fields.map(field => `${field}: ${display(object[field])}`).join('\n'));
 
+const permissionsEntry = holder =>
+    ['Permissions', html`<${Grants} holder=${holder} roles=${query(ROLE.listPath).data}/>`];
+
 const TokenProperties = ({token}) => html`
     <${Properties} entries=${[
+        permissionsEntry(token),
         ['Accessor ID', token.AccessorID],
         ['Scope', token.Local ? 'Local' : 'Global'],
         ['Created', formatTime(token.CreateTime)],

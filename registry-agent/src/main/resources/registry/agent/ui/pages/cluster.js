@@ -11,7 +11,7 @@ import {
     serverState,
     serverStates,
 } from '../lib/summary.js';
-import {ListResult, PageHeader, Pending, Section} from '../components/page.js';
+import {Empty, ListResult, PageHeader, Pending, Section} from '../components/page.js';
 import {ProblemSection} from '../components/problem.js';
 import {statusColumn, Table} from '../components/table.js';
 import {Age, NodeLink} from '../components/text.js';
@@ -28,13 +28,22 @@ export const clusterPage = {
     polls: () => remoteDatacenter ? [AUTOPILOT_STATE] : [AUTOPILOT_STATE, MEMBERS],
     View: ({search}) => html`
         <${PageHeader} title="Cluster" docs="concepts/architecture.md"/>
-        <${ProblemSection} problems=${problemsAbout('servers')}/>
+        <${ProblemSection} problems=${serverProblems()}/>
         <${Section} title="Servers"><${Servers} search=${search}/><//>
         ${!remoteDatacenter && html`<${Section} title="Agents"><${Agents} search=${search}/><//>`}`,
 };
 
+/** The failure of a server that ran services is a problem of its node. */
+const serverProblems = () => [
+    ...problemsAbout('servers'),
+    ...problemsAbout('node').filter(problem => serverState(problem.Name)),
+];
+
 function Servers({search}) {
     const result = query(AUTOPILOT_STATE);
+    if (hasNoLeader() && serverStates().length === 0) {
+        return html`<${Empty}>The state of the servers is unknown.<//>`;
+    }
     // Only the leader knows the details. After an error, the previous response would be misleading.
     if (hasNoLeader()) {
         return html`
@@ -69,6 +78,7 @@ const hasResponded = server => !server.LastContact.startsWith('-');
 const nameColumn = label => ({
     label,
     class: 'name-cell',
+    width: '2fr',
     sortKey: row => row.Name,
     cell: row => html`<${NodeLink} name=${row.Name} primary/>`,
 });
@@ -109,14 +119,14 @@ const SERVER_COLUMNS = [
         cell: server => sanitize(server.Address),
     },
     {
-        label: 'Replication lag',
+        label: 'Log lag',
         labelOnPhone: true,
         sortKey: server => server.lag,
         cell: server => hasResponded(server) ? plural(server.lag, 'entry', 'entries') : UNKNOWN,
     },
     {label: 'Last contact', labelOnPhone: true, cell: lastContact},
     {
-        label: 'Status duration',
+        label: 'Duration',
         labelOnPhone: true,
         cell: server => html`<${Age} time=${server.StableSince} fallback=${UNKNOWN}/>`,
     },
@@ -156,5 +166,5 @@ const AGENT_COLUMNS = [
         cell: agent => agent.address,
     },
     {label: 'Gossip state', sortKey: agent => agent.state, cell: agent => capitalize(agent.state)},
-    {label: 'Version', width: '2fr', sortKey: agent => agent.version, cell: agent => agent.version},
+    {label: 'Version', width: '3fr', sortKey: agent => agent.version, cell: agent => agent.version},
 ];

@@ -1,11 +1,12 @@
 // The editor for one key. It writes with check-and-set, so it never overwrites an unseen value.
-import {useLayoutEffect} from '../vendor/preact.js';
+import {useLayoutEffect, useMemo, useState} from '../vendor/preact.js';
 import {url} from '../lib/api.js';
 import {config} from '../lib/config.js';
 import {discardDraft, draftAt, setDraft} from '../lib/draft.js';
 import {
     decodeBase64,
     decodeText,
+    describeLineEndings,
     encodeBase64,
     firstDifferentLine,
     whyNotEditable,
@@ -13,7 +14,7 @@ import {
 } from '../lib/encoding.js';
 import {isPastable, plural, shellQuote} from '../lib/format.js';
 import {html} from '../lib/html.js';
-import {deleteKeyCommand, kvCommand, kvTransaction} from '../lib/kv.js';
+import {deleteKeyCommand, kvCommand, kvTransaction, whyNotAddressable} from '../lib/kv.js';
 import {navigate, prefixHref} from '../lib/router.js';
 import {query, refresh} from '../lib/store.js';
 import {Action} from '../components/action.js';
@@ -21,7 +22,7 @@ import {Conflict} from '../components/conflict.js';
 import {CommandField} from '../components/copy.js';
 import {CodeInput, Field} from '../components/form.js';
 import {StoredValue} from '../components/kv-value.js';
-import {ErrorNotice, PageHeader, Pending} from '../components/page.js';
+import {ErrorNotice, Notice, PageHeader, Pending} from '../components/page.js';
 import {Form, SubmitButton, useSubmission} from '../components/submission.js';
 import {Name} from '../components/text.js';
 import {kvBreadcrumbs, parentPrefix} from './kv-list.js';
@@ -40,14 +41,19 @@ export const kvEditorPage = {
 function Key({path, params: [key]}) {
     const result = query(keyPath(key));
     const pair = result.data?.[0];
-    const bytes = decodeBase64(pair?.Value);
-    const stored = {pair, bytes, text: decodeText(bytes), value: pair ? pair.Value ?? '' : null};
+    const stored = useMemo(() => {
+        const bytes = decodeBase64(pair?.Value);
+        return {pair, bytes, text: decodeText(bytes), value: pair ? pair.Value ?? '' : null};
+    }, [pair]);
     const parent = parentPrefix(key);
     let content = html`<${Editor} path=${path} name=${key} stored=${stored}/>`;
     if (result.data === undefined) {
         content = html`<${Pending} result=${result}/>`;
     } else if (!draftAt(path) && whyReadOnly(stored)) {
-        content = html`<${ReadOnlyValue} stored=${stored}/>`;
+        content = html`<${ReadOnlyValue} name=${key} stored=${stored}/>`;
+    } else if (!draftAt(path) && !pair && whyNotAddressable(key)) {
+        const message = `This key does not exist, and cannot be created. ${whyNotAddressable(key)}`;
+        content = html`<${ErrorNotice} message=${message}/>`;
     }
     return html`
         <${PageHeader} title=${key.slice(parent.length)} breadcrumbs=${kvBreadcrumbs(parent)}>
@@ -59,11 +65,14 @@ function Key({path, params: [key]}) {
 const whyReadOnly = ({text}) =>
     text === null ? 'Read-only: the value is binary.' : whyNotEditable(text);
 
-const ReadOnlyValue = ({stored}) => html`
+const ReadOnlyValue = ({name, stored}) => html`
     <div class="form card stack">
         <p>${whyReadOnly(stored)}</p>
         <${StoredValue} ...${stored}/>
-        <span class="field-hint"><${Details} stored=${stored} text=""/></span>
+        <span class="field-hint"><${Details} stored=${stored}/></span>
+        ${!config.readOnly && html`
+            <${CommandField} label="Replace the value with a file"
+                command=${putCommand(name, '@FILE', stored.pair.ModifyIndex, stored.pair.Flags)}/>`}
     </div>`;
 
 /**
@@ -85,6 +94,7 @@ function Editor({path, name, stored}) {
     const isEdited = text !== stored.text;
     const hasConflict = isEdited && !replaces.includes(stored.value);
     const [Index, Flags] = [pair?.ModifyIndex ?? 0, pair?.Flags ?? '0'];
+    const [lastEdited, setLastEdited] = useState(stored.value);
     const submission = useSubmission(async () => {
         const Value = encodeBase64(text);
         update({replaces: [...replaces, Value]});
@@ -99,6 +109,7 @@ function Editor({path, name, stored}) {
         if (draftAt(path) !== draft) {
             return;
         }
+        setLastEdited(stored.value);
         const storedIndex = replaces.indexOf(stored.value);
         if (!isEdited && !submission.busy) {
             discardDraft();
@@ -117,11 +128,15 @@ function Editor({path, name, stored}) {
                 <${CodeInput} readonly=${config.readOnly} value=${text}
                     onChange=${next => update({text: withLineEndingsOf(original, next)})}/>
             <//>
+            ${!draftAt(path) && stored.value !== lastEdited && html`
+                <${Notice} role="status">
+                    This key was ${pair ? 'changed' : 'deleted'} after you opened it.
+                <//>`}
             ${hasConflict
                 ? html`
                     <${Conflict} change="${pair ? 'changed' : 'deleted'} this key"
                         onDiscard=${discardDraft} onKeep=${keep}>
-                        ${pair && html`<${OtherValue} stored=${stored} original=${original}/>`}
+                        ${pair && html`<${OtherValue} stored=${stored} seen=${replaces[0]}/>`}
                     <//>`
                 : html`<${ErrorNotice} message=${(isEdited || !pair) && submission.error}/>`}
             ${!config.readOnly && html`
@@ -130,7 +145,8 @@ function Editor({path, name, stored}) {
                         disabled=${hasConflict || (pair && !isEdited)}>Save<//>
                     ${isEdited && html`<span class="muted">Unsaved changes</span>`}
                 </div>
-                <${CommandField} command=${putCommand(name, text, Index, Flags)}/>`}
+                ${!hasConflict && html`
+                    <${CommandField} command=${putCommand(name, text, Index, Flags)}/>`}`}
         <//>`;
 }
 
@@ -143,15 +159,22 @@ function putCommand(name, text, index, flags) {
     return kvCommand(`put ${options}`, name, value);
 }
 
-function OtherValue({stored, original}) {
-    const line = stored.text?.includes('\n') && firstDifferentLine(original, stored.text);
+/** Another client's value. `seen` is the value that it has replaced, in Base64. */
+function OtherValue({stored, seen}) {
+    const [before, after] =
+        [decodeText(decodeBase64(seen)), stored.text].map(text => text?.replaceAll('\r\n', '\n'));
+    const line = after?.includes('\n') && firstDifferentLine(before ?? '', after);
     return html`
         ${line > 0 && html`<p>Their first change is in line ${line}.</p>`}
+        ${line === 0 && html`<p>They changed only the line endings.</p>`}
         <${StoredValue} ...${stored}/>`;
 }
 
+/** Matches the start of a JSON object or array, but not of an INI file or a template. */
+const JSON_START = /^[ \t\r\n]*(\{(?![{%])|\[(?![A-Za-z][^\]\n,]*\]))/;
+
 function describeJson(text) {
-    if (!/^\s*[[{]/.test(text)) {
+    if (!JSON_START.test(text)) {
         return '';
     }
     try {
@@ -162,11 +185,14 @@ function describeJson(text) {
     }
 }
 
-function Details({stored: {pair, bytes}, text}) {
+function Details({stored: {pair, bytes, text: storedText}, text = null}) {
+    const isEdited = text !== null && text !== storedText;
     const details = [
         pair ? plural(bytes.length, 'byte') : 'This key does not exist yet',
+        isEdited && `${plural(new TextEncoder().encode(text).length, 'byte')} after saving`,
+        text && describeLineEndings(text),
         pair?.Flags > 0 && `flags ${pair.Flags}`,
-        describeJson(text),
+        text && describeJson(text),
     ];
     return html`
         ${details.filter(Boolean).join(' · ')}

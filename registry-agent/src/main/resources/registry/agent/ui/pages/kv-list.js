@@ -1,10 +1,10 @@
 // The keys under a prefix.
 import {useEffect, useState} from '../vendor/preact.js';
-import {getJson, url} from '../lib/api.js';
+import {url} from '../lib/api.js';
 import {config} from '../lib/config.js';
-import {plural} from '../lib/format.js';
+import {nameList, plural} from '../lib/format.js';
 import {html} from '../lib/html.js';
-import {kvCommand, kvTransaction} from '../lib/kv.js';
+import {kvCommand, kvTransaction, readPrefix, whyNotAddressable} from '../lib/kv.js';
 import {keyHref, navigate, prefixHref} from '../lib/router.js';
 import {matches} from '../lib/search.js';
 import {keysIndex, query} from '../lib/store.js';
@@ -71,14 +71,16 @@ function Keys({prefix, keys, search}) {
 
 function NewKeyForm({prefix}) {
     const [name, setName] = useState('');
+    const key = prefix + name.replace(/^[\s/]+/, '').trimEnd();
     const openEditor = event => {
         event.preventDefault();
-        navigate(keyHref(prefix + name.replace(/^[\s/]+/, '').trimEnd()));
+        navigate(keyHref(key));
     };
     return html`
         <form class="field-row new-key" onSubmit=${openEditor}>
             <${Field} label="New key">
                 <${TextInput} required pattern=".*[^\\s\\/].*" value=${name} onChange=${setName}
+                    problem=${key !== prefix && whyNotAddressable(key)}
                     placeholder="name or path/to/name"/>
             <//>
             <button>Create key…</button>
@@ -93,16 +95,27 @@ function DeletePrefixAction({prefix}) {
     return html`
         <${Action} label="Delete prefix" destructive confirmation=${prefix} run=${run}
             command=${() => kvCommand('delete -recurse', prefix)}
-            liveDetails=${() => html`<${KeyCount} prefix=${prefix}/>`}>
+            liveDetails=${() => html`<${PrefixContents} prefix=${prefix}/>`}>
             Permanently deletes all keys with the prefix <b><${Name} text=${prefix}/></b>.
         <//>`;
 }
 
-function KeyCount({prefix}) {
-    const [count, setCount] = useState();
+function PrefixContents({prefix}) {
+    const [contents, setContents] = useState({index: -1, text: 'Listing its keys…'});
     useEffect(() => {
-        getJson(keysPath(prefix, true))
-            .then(keys => setCount(keys.length), () => setCount(undefined));
+        const index = keysIndex() ?? 0;
+        Promise.all(['keys', 'keys&locked'].map(options => readPrefix(prefix, options)))
+            .then(describeContents, error => `Its keys could not be listed: ${error.message}`)
+            .then(text => setContents(shown => shown.index > index ? shown : {index, text}));
     }, [prefix, keysIndex()]);
-    return count !== undefined && ` It currently contains ${plural(count, 'key')}.`;
+    return html` <${Name} text=${contents.text}/>`;
+}
+
+function describeContents([{items: keys, filtered}, {items: locked}]) {
+    const names = keys.length > 0 ? `: ${nameList(keys)}` : '';
+    return [
+        `It currently contains ${plural(keys.length, 'key')}${names}.`,
+        filtered && 'It may also contain keys that your token cannot read.',
+        locked.length > 0 && `Sessions lose their locks on ${nameList(locked)}.`,
+    ].filter(Boolean).join(' ');
 }

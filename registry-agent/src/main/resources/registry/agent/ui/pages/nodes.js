@@ -69,8 +69,8 @@ export function matchingNodes(search) {
         checks: [],
         ...unhealthy.get(node.Node),
     })).filter(row => matches(search, {
-        text: [row.Node, row.Address, shownMetadata(row)],
-        labels: [row.role, failuresOf(row).map(({text}) => firstLine(text))],
+        text: [row.Node, row.Address, shownMetadata(row), failureLines(row)],
+        labels: row.role,
         is: row.status,
         node: row.Node,
     }));
@@ -86,6 +86,8 @@ function failuresOf({Node, problems, checks}) {
         : checks.map(check => ({text: checkOutput(check) || check.Name, since: check.Since}));
 }
 
+const failureLines = row => failuresOf(row).map(({text}) => firstLine(text));
+
 const describeFailures = row => failuresOf(row).map(({text, since}) =>
     html`<div>${firstLine(text)} <small><${Age} time=${since}/></small></div>`);
 
@@ -94,7 +96,7 @@ const COLUMNS = [
     {
         label: 'Node',
         class: 'name-cell',
-        width: '2fr',
+        width: '3fr',
         sortKey: row => row.Node,
         cell: row => html`<${NodeLink} name=${row.Node} primary/>`,
     },

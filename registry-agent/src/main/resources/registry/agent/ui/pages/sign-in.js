@@ -94,7 +94,8 @@ function Explanation() {
         return html`
             <${Notice} status="warning">
                 You signed in to <${Name} text=${signInDatacenter()}/>, and that token is not valid
-                in <${Name} text=${config.datacenter}/>. A token that you enter here replaces it.
+                in <${Name} text=${config.datacenter}/>, or no longer exists. Enter another token to
+                replace it, or sign out.
             <//>`;
     }
     if (isTokenInvalid()) {
