@@ -60,7 +60,9 @@ final class RejectedConfigurationIT {
             }
             await().untilAsserted(() ->
                     assertThat(summary(agent)).contains("no traffic reaches at least 2 instances (n1/web"));
-            assertThat(site.report()).contains("a reload of the running configuration is blocked", "blocked.acl");
+            // The instances lack their slots before HAProxy has rejected the file that adds them.
+            await().untilAsserted(() -> assertThat(site.report())
+                    .contains("a reload of the running configuration is blocked", "blocked.acl"));
 
             configure(site, "");
             site.reloadRegistryHaproxy();
