@@ -51,8 +51,8 @@
     <!-- The default of ui_config.docs_url. The Makefile sets this property from DOCS_URL. -->
     <docs.url/>
     <error-prone.version>2.54.0</error-prone.version>
-    <graalvm.version>25.0.2</graalvm.version>
-    <jackson.version>2.23.1</jackson.version>
+    <graalvm.version>25.0.5.1</graalvm.version>
+    <jackson.version>3.3.1</jackson.version>
     <javalin.version>7.3.0</javalin.version>
     <jctools.version>4.0.7</jctools.version>
     <jetty.version>12.1.16</jetty.version>
@@ -116,7 +116,7 @@
   <dependencyManagement>
     <dependencies>
       <dependency>
-        <groupId>com.fasterxml.jackson</groupId>
+        <groupId>tools.jackson</groupId>
         <artifactId>jackson-bom</artifactId>
         <version>${jackson.version}</version>
         <type>pom</type>
@@ -156,6 +156,12 @@
       </dependency>
       <dependency>
         <groupId>registry</groupId>
+        <artifactId>registry-common</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>registry</groupId>
         <artifactId>registry-rpc</artifactId>
         <version>${project.version}</version>
       </dependency>
@@ -175,6 +181,16 @@
         <version>${project.version}</version>
       </dependency>
 
+      <dependency>
+        <groupId>org.snakeyaml</groupId>
+        <artifactId>snakeyaml-engine</artifactId>
+        <version>3.2</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.commons</groupId>
+        <artifactId>commons-lang3</artifactId>
+        <version>3.22.0</version>
+      </dependency>
       <!-- JRaft also depends on this library. -->
       <dependency>
         <groupId>commons-io</groupId>

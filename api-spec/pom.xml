@@ -13,7 +13,7 @@
 
   <dependencies>
     <dependency>
-      <groupId>com.fasterxml.jackson.core</groupId>
+      <groupId>tools.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
     </dependency>
   </dependencies>
@@ -38,7 +38,8 @@
                     <exclude>*:*:*:*:runtime</exclude>
                   </excludes>
                   <includes>
-                    <include>com.fasterxml.jackson.*</include>
+                    <include>com.fasterxml.jackson.core:jackson-annotations</include>
+                    <include>tools.jackson.*</include>
                     <include>org.jspecify</include>
                   </includes>
                 </bannedDependencies>

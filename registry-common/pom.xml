@@ -17,7 +17,7 @@
       <artifactId>api-spec</artifactId>
     </dependency>
     <dependency>
-      <groupId>com.fasterxml.jackson.core</groupId>
+      <groupId>tools.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
     </dependency>
     <dependency>
@@ -55,6 +55,25 @@
     <plugins>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <executions>
+          <!-- The tests of other modules use the test clocks. Maven resolves this jar even if it skips the tests. -->
+          <execution>
+            <goals>
+              <goal>test-jar</goal>
+            </goals>
+            <configuration>
+              <skip>false</skip>
+              <includes>
+                <include>registry/common/task/*Clock.class</include>
+                <include>registry/common/task/*Clock$*.class</include>
+              </includes>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-enforcer-plugin</artifactId>
         <executions>
           <execution>
@@ -71,7 +90,8 @@
                     <exclude>*:*:*:*:runtime</exclude>
                   </excludes>
                   <includes>
-                    <include>com.fasterxml.jackson.*</include>
+                    <include>com.fasterxml.jackson.core:jackson-annotations</include>
+                    <include>tools.jackson.*</include>
                     <include>org.apache.httpcomponents.core5</include>
                     <include>org.jspecify</include>
                     <include>com.google.re2j</include>

@@ -21,7 +21,7 @@
       <artifactId>registry-common</artifactId>
     </dependency>
     <dependency>
-      <groupId>com.fasterxml.jackson.core</groupId>
+      <groupId>tools.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
     </dependency>
     <dependency>
@@ -69,7 +69,8 @@
                     <exclude>*:*:*:*:runtime</exclude>
                   </excludes>
                   <includes>
-                    <include>com.fasterxml.jackson.*</include>
+                    <include>com.fasterxml.jackson.core:jackson-annotations</include>
+                    <include>tools.jackson.*</include>
                     <include>org.apache.httpcomponents.core5</include>
                     <include>org.jspecify</include>
                     <include>commons-io</include>

@@ -22,7 +22,7 @@
   <!-- example/pom.xml builds the same tests as a separate project, so it repeats their dependencies. -->
   <dependencies>
     <dependency>
-      <groupId>com.fasterxml.jackson.core</groupId>
+      <groupId>tools.jackson.core</groupId>
       <artifactId>jackson-core</artifactId>
     </dependency>
     <dependency>
@@ -197,12 +197,12 @@
                   <createDependencyReducedPom>false</createDependencyReducedPom>
                   <artifactSet>
                     <includes>
-                      <include>com.fasterxml.jackson.core:jackson-core</include>
+                      <include>tools.jackson.core:jackson-core</include>
                     </includes>
                   </artifactSet>
                   <relocations>
                     <relocation>
-                      <pattern>com.fasterxml.jackson.core</pattern>
+                      <pattern>tools.jackson.core</pattern>
                       <shadedPattern>registry.test.shaded.jackson</shadedPattern>
                     </relocation>
                   </relocations>

@@ -1,10 +1,10 @@
 package registry.api;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A service instance as its own agent reports it. {@code contentHash} is present only in the response of {@code GET

@@ -1,11 +1,11 @@
 package registry.api;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 
 /** An element of the response of {@code GET /v1/catalog/service/NAME}: a service instance joined with its node. */
 public record CatalogService(

@@ -1,9 +1,5 @@
 package registry.api;
 
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonStreamContext;
-import com.fasterxml.jackson.core.JsonToken;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -11,6 +7,10 @@ import java.util.List;
 import java.util.PriorityQueue;
 import java.util.Set;
 import registry.api.json.Json;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.TokenStreamContext;
 
 /**
  * The HAProxy reports in the KV store, up to a limit on their total size. The token of a load balancer can write any
@@ -73,20 +73,20 @@ public record HaproxyReports(List<Entry> decoded, List<String> skippedKeys) {
         int maxNameLength = 0;
         try (JsonParser parser = Json.mapper().createParser(json)) {
             for (JsonToken token = parser.nextToken(); token != null; token = parser.nextToken()) {
-                if (token == JsonToken.FIELD_NAME || token.isStructEnd()) {
+                if (token == JsonToken.PROPERTY_NAME || token.isStructEnd()) {
                     continue;
                 }
-                JsonStreamContext context = parser.getParsingContext();
-                JsonStreamContext container = token.isStructStart() ? context.getParent() : context;
+                TokenStreamContext context = parser.streamReadContext();
+                TokenStreamContext container = token.isStructStart() ? context.getParent() : context;
                 boolean isInFieldOfReport = container.getNestingDepth() == 2;
                 if (container.inArray() || isInFieldOfReport) {
                     bytes += isInFieldOfReport ? BACKEND_BYTES : ITEM_BYTES;
                     items++;
-                } else if (container.inObject() && NAMES.contains(container.getCurrentName())) {
-                    maxNameLength = Math.max(maxNameLength, parser.getTextLength());
+                } else if (container.inObject() && NAMES.contains(container.currentName())) {
+                    maxNameLength = Math.max(maxNameLength, parser.getStringLength());
                 }
             }
-        } catch (IOException notJson) {
+        } catch (JacksonException notJson) {
             // Decoding stops at the same place, so only the items before it count.
         }
         return bytes + items * maxNameLength;

@@ -1,9 +1,9 @@
 package registry.api;
 
-import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import java.util.List;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.annotation.JsonSerialize;
 
 /** An element of the response of {@code GET /v1/internal/ui/nodes}: a node with its services and checks. */
 public record NodeInfo(

@@ -3,11 +3,11 @@ package registry.api;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A service instance on a node. {@code socketPath}, {@code locality}, {@code proxy} and {@code connect} are stored and
@@ -84,7 +84,7 @@ public record NodeService(
         }
         return proxy.properties().stream()
                 .filter(field -> field.getKey().replace("_", "").equalsIgnoreCase("DestinationServiceName"))
-                .map(field -> field.getValue().asText())
+                .map(field -> field.getValue().asString(""))
                 .toList();
     }
 

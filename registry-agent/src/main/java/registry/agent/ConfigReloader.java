@@ -70,7 +70,7 @@ record ConfigReloader(
         AgentConfig next = reloaded.config();
         List<String> restartKeys = new ArrayList<>(loaded.changesRequiringRestart(reloaded));
         // A new gossip key that has already been installed through the keyring API does not require a restart.
-        if (data.keyring.keys().contains(reloaded.settings().path("encrypt").asText())) {
+        if (data.keyring.keys().contains(reloaded.settings().path("encrypt").asString(""))) {
             restartKeys.remove("encrypt");
         }
         if (!restartKeys.isEmpty()) {

@@ -68,7 +68,7 @@ public final class SingleServer implements AutoCloseable {
         return Json.tree(server.write(ServerRoutes.find("PUT /v1/acl/token"), operator, token)
                         .body())
                 .path("SecretID")
-                .asText();
+                .asString();
     }
 
     @Override

@@ -2,7 +2,6 @@ package registry.cli;
 
 import static registry.cli.client.AgentConnection.decode;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.List;
@@ -23,6 +22,7 @@ import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.os.TextFiles;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The {@code registry completion} command. The script for each shell delegates to {@code registry completion -suggest},
@@ -201,7 +201,7 @@ final class CompletionCommand {
      */
     private Stream<String> keys(String prefix) {
         var parameters = new UrlQuery().add("keys", "").add("separator", "/");
-        return query(KvCommands.path(prefix), parameters).valueStream().map(JsonNode::asText);
+        return query(KvCommands.path(prefix), parameters).valueStream().map(JsonNode::asString);
     }
 
     /**

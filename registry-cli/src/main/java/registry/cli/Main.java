@@ -221,7 +221,7 @@ public final class Main {
                 terminal.printJson(Json.tree(body));
             } else if (body.length > 0) {
                 Json.tree(body)
-                        .forEach(entry -> terminal.println(entry.path("Name").asText()));
+                        .forEach(entry -> terminal.println(entry.path("Name").asString("")));
             }
         };
     }

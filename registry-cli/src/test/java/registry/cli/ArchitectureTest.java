@@ -25,7 +25,8 @@ class ArchitectureTest {
                     "java..",
                     "javax..",
                     "registry..",
-                    "com.fasterxml.jackson..",
+                    "com.fasterxml.jackson.annotation..",
+                    "tools.jackson..",
                     "com.sun.net.httpserver..",
                     "org.jspecify.."));
 }

@@ -456,7 +456,7 @@ class MainTest {
         line.run("lock", "job", "echo " + "x".repeat(2 * FieldLimits.MAX_NAME_LENGTH));
 
         byte[] body = line.requests().getFirst().split(" ", 3)[2].getBytes(StandardCharsets.UTF_8);
-        assertThat(Json.tree(body).path("Name").asText())
+        assertThat(Json.tree(body).path("Name").asString())
                 .startsWith("Consul lock for 'echo x")
                 .hasSize(FieldLimits.MAX_NAME_LENGTH);
     }

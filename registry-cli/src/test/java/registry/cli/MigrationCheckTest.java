@@ -2,7 +2,6 @@ package registry.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -19,6 +18,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import registry.api.json.Json;
 import registry.cli.CommandLine.Result;
+import tools.jackson.databind.JsonNode;
 
 /** Tests {@code validate -from-consul}. */
 class MigrationCheckTest {

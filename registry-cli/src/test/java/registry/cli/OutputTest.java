@@ -3,7 +3,6 @@ package registry.cli;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.FileOutputStream;
 import java.io.FilterOutputStream;
 import java.io.IOException;
@@ -29,6 +28,7 @@ import registry.server.fsm.Fsm;
 import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.SnapshotArchive;
 import registry.server.state.State;
+import tools.jackson.databind.JsonNode;
 
 /** Tests color, progress and JSON output, and the exit codes of {@code why}. */
 class OutputTest {
@@ -78,8 +78,8 @@ class OutputTest {
         line.on(WEB_SUMMARY, 200, summary(state, hasLeader));
         assertThat(line.run("why", "web").code()).isEqualTo(code);
         JsonNode json = json(code, "why", "web", "-format=json");
-        assertThat(json.path("State").asText()).isEqualTo(state);
-        assertThat(json.path("Problems").findValuesAsText("Name")).containsExactly("web");
+        assertThat(json.path("State").asString()).isEqualTo(state);
+        assertThat(json.path("Problems").findValuesAsString("Name")).containsExactly("web");
     }
 
     @Test
@@ -114,7 +114,7 @@ class OutputTest {
 
         assertThat(result.out()).isEqualTo("on fire\n");
         assertThat(result.code()).isEqualTo(code);
-        assertThat(json(code, "status", "-format=json").at("/Problems/0/Kind").asText())
+        assertThat(json(code, "status", "-format=json").at("/Problems/0/Kind").asString())
                 .isEqualTo("fire");
     }
 
@@ -183,7 +183,8 @@ class OutputTest {
     void printsMaintenanceAndKeyringAsJson() {
         line.on("GET /v1/agent/checks", 200, "{\"a\":{\"CheckID\":\"http\"},\"b\":{\"CheckID\":\"_node_maintenance\"}}")
                 .on("GET /v1/operator/keyring", 200, "[{\"NumNodes\":3}]");
-        assertThat(json(0, "maint", "-format=json").findValuesAsText("CheckID")).containsExactly("_node_maintenance");
+        assertThat(json(0, "maint", "-format=json").findValuesAsString("CheckID"))
+                .containsExactly("_node_maintenance");
         assertThat(json(0, "keyring", "-list", "-format=json")).hasToString("[{\"NumNodes\":3}]");
     }
 
@@ -194,7 +195,7 @@ class OutputTest {
                 """);
         assertThat(json(0, "acl", "check", "acl:read", "-format=json")
                         .path("Policy")
-                        .asText())
+                        .asString())
                 .isEqualTo("p");
         assertThat(json(2, "acl", "check", "key:read", "x", "-format=json"))
                 .hasToString("{\"Allowed\":false,\"Policy\":null,\"Rule\":null}");

@@ -431,7 +431,7 @@ class SetupCommandTest {
     }
 
     private static String keyIn(Path directory) {
-        return load(directory).settings().path("encrypt").asText();
+        return load(directory).settings().path("encrypt").asString();
     }
 
     /** Describes each file in a directory, so that any replacement or write is noticed. */

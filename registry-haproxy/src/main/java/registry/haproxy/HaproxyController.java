@@ -1,6 +1,5 @@
 package registry.haproxy;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.Closeable;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -37,6 +36,7 @@ import registry.haproxy.status.ReportPublisher;
 import registry.haproxy.status.ReportPublisher.Ending;
 import registry.haproxy.status.StatusBoard;
 import registry.haproxy.status.StatusServer;
+import tools.jackson.databind.JsonNode;
 
 /** The top-level object of a running {@code registry-haproxy} process. It creates, starts and stops all components. */
 final class HaproxyController implements AutoCloseable {

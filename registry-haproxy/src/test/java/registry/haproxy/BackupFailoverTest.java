@@ -50,7 +50,7 @@ final class BackupFailoverTest extends ControllerFixture {
     }
 
     private String reportedBackup() {
-        return controller.report().at("/services/0/backup").asText("");
+        return controller.report().at("/services/0/backup").asString("");
     }
 
     private void awaitResponse(String body) {

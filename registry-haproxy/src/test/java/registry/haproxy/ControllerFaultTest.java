@@ -487,7 +487,7 @@ final class ControllerFaultTest extends ControllerFixture {
                     .hasMessageContaining("No space left");
             registry.put("web", "w2", "127.0.0.1", 20002);
             awaitServing(20001, 20002);
-            await().until(() -> controller.report().path("problem").asText().contains("No space left"));
+            await().until(() -> controller.report().path("problem").asString().contains("No space left"));
             // Kill HAProxy while the disk is full. The controller must restart it with the outdated configuration file.
             MasterCli.Processes before = processes();
             before.workers().forEach(RealHaproxy::kill);
@@ -529,7 +529,7 @@ final class ControllerFaultTest extends ControllerFixture {
         Long worker = processes().workers().iterator().next();
         await().until(() -> !controller.report().hasNonNull("problem"));
         assertThat(succeeds("kill", "-STOP", worker.toString())).isTrue();
-        await().until(() -> controller.report().path("problem").asText().contains("HAProxy is not responding"));
+        await().until(() -> controller.report().path("problem").asString().contains("HAProxy is not responding"));
         assertThat(controller.report().toString()).contains("HAProxy is not responding");
         assertThat(succeeds("kill", "-CONT", worker.toString())).isTrue();
         await().until(() -> !controller.report().hasNonNull("problem"));

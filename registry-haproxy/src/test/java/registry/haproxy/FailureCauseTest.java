@@ -59,7 +59,7 @@ final class FailureCauseTest extends ControllerFixture {
             try (var clients = Executors.newVirtualThreadPerTaskExecutor()) {
                 clients.invokeAll(Collections.nCopies(5, request));
             }
-            assertThat(controller.report().at("/services/0/failureCause").asText())
+            assertThat(controller.report().at("/services/0/failureCause").asString())
                     .isEqualTo(cause);
         });
     }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_SECONDS;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -30,6 +29,7 @@ import registry.haproxy.config.ConfigReader;
 import registry.haproxy.runtime.Slot;
 import registry.haproxy.status.StatusBoard;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
 
 @Tag("verify")
 @RequiresPrograms("kill")
@@ -278,7 +278,7 @@ class HaproxyMainTest {
             Files.writeString(hosts, "");
             await().until(() -> Files.readString(log).contains("last_addresses=[127.0.0.6]"));
             await().until(() ->
-                    savedReport().at("/services/1/unresolvedHosts/0").asText().equals("db.example"));
+                    savedReport().at("/services/1/unresolvedHosts/0").asString().equals("db.example"));
             process.destroy();
             assertThat(process.waitFor(WAIT_SECONDS, SECONDS)).isTrue();
 
@@ -360,7 +360,7 @@ class HaproxyMainTest {
 
             registry.stop();
             await().until(() ->
-                    savedReport().at("/services/0/queryFailingSince").isTextual());
+                    savedReport().at("/services/0/queryFailingSince").isString());
             assertThat(execute("status")).isEqualTo(1);
 
             registry.start();

@@ -159,7 +159,7 @@ final class KeptInstanceTest extends ControllerFixture {
     /** Waits until the controller has reported that the server is down, and has left it in service. */
     private void awaitDown(String reason) {
         await().until(() -> reason.equals(
-                controller.report().at("/services/0/differences/0/reason").asText()));
+                controller.report().at("/services/0/differences/0/reason").asString()));
         awaitServer(port, slot -> slot.isInService() && !slot.isUp() && slot.sinceChange() >= 2);
     }
 

@@ -21,8 +21,8 @@ import registry.agent.check.Check;
  * list would depend on the data that the tests happen to send.
  */
 public final class ReflectionRules implements Feature {
-    private static final String JACKSON = "com.fasterxml.jackson.";
-    private static final String PLUGIN_LOADERS = "(com\\.fasterxml|com\\.alipay|org\\.jgroups|ch\\.qos)\\..*";
+    private static final String JACKSON = "(com\\.fasterxml|tools)\\.jackson\\..*";
+    private static final String PLUGIN_LOADERS = "(tools\\.jackson|com\\.alipay|org\\.jgroups|ch\\.qos)\\..*";
     private static final String COLLECTIONS = "(java\\.util|org\\.pcollections|registry)\\..*";
     private static final String RAFT_MESSAGES = "com\\.alipay\\.sofa\\.jraft\\..*(Requests|Outter)\\$.*";
 
@@ -148,6 +148,6 @@ public final class ReflectionRules implements Feature {
     private static boolean hasJacksonAnnotation(AnnotatedElement... elements) {
         return Stream.of(elements)
                 .flatMap(element -> Stream.of(element.getAnnotations()))
-                .anyMatch(annotation -> annotation.annotationType().getName().startsWith(JACKSON));
+                .anyMatch(annotation -> annotation.annotationType().getName().matches(JACKSON));
     }
 }

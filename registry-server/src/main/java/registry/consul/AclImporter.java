@@ -1,10 +1,5 @@
 package registry.consul;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -34,6 +29,10 @@ import registry.server.authmethod.AuthMethodOp;
 import registry.server.state.Keys;
 import registry.server.state.Op;
 import registry.server.state.State;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Converts the ACL tokens, policies and roles in Consul's snapshots and Raft log to state store operations. It also
@@ -75,12 +74,12 @@ final class AclImporter {
     static @Nullable Op<?> legacyCommand(State state, JsonNode request, Map<String, Integer> skipped)
             throws IOException {
         JsonNode legacy = request.path("ACL");
-        AclToken token = AclTables.bySecret(state, legacy.path("ID").asText());
+        AclToken token = AclTables.bySecret(state, legacy.path("ID").asString(""));
         if (token == null) {
             MessageType.countSkipped(MessageType.ACL.ordinal(), skipped);
             return null;
         }
-        if (request.path("Op").asText().equals("delete")) {
+        if (request.path("Op").asString("").equals("delete")) {
             return new AclOp.DeleteTokens(List.of(AclTables.key(token)));
         }
         return token(JsonNodeFactory.instance
@@ -88,9 +87,9 @@ final class AclImporter {
                 .put("AccessorID", token.accessorId())
                 .put("SecretID", token.secretId())
                 .put("CreateTime", encodeTime(token.createTime()))
-                .put("Description", legacy.path("Name").asText())
-                .put("Type", legacy.path("Type").asText())
-                .put("Rules", legacy.path("Rules").asText()));
+                .put("Description", legacy.path("Name").asString(""))
+                .put("Type", legacy.path("Type").asString(""))
+                .put("Rules", legacy.path("Rules").asString("")));
     }
 
     private static Op<?> deleteEach(List<String> ids, Function<String, Op<?>> deletion) {
@@ -114,7 +113,7 @@ final class AclImporter {
             // Consul ignores the case of IDs, and stores them as the client wrote them.
             for (JsonNode objectOrLink : row.findParents("ID")) {
                 ((ObjectNode) objectOrLink)
-                        .put("ID", Keys.fold(objectOrLink.path("ID").asText("")));
+                        .put("ID", Keys.fold(objectOrLink.path("ID").asString("")));
             }
             // The Eclipse compiler rejects this switch as a method argument.
             Op<?> op = switch (type) {
@@ -140,23 +139,23 @@ final class AclImporter {
 
     private static Op<?> token(ObjectNode row) throws IOException {
         var ops = new ArrayList<Op<?>>();
-        if (row.path("AccessorID").asText("").isEmpty()) {
+        if (row.path("AccessorID").asString("").isEmpty()) {
             // Consul's leader has not upgraded this legacy token yet. Assign an ID as it would.
-            boolean isAnonymous = row.path("SecretID").asText().equals("anonymous");
+            boolean isAnonymous = row.path("SecretID").asString("").equals("anonymous");
             row.put(
                     "AccessorID",
                     isAnonymous ? Authorizer.ANONYMOUS : UUID.randomUUID().toString());
         }
         ArrayNode policies = row.path("Policies") instanceof ArrayNode given ? given : row.putArray("Policies");
-        if (policies.isEmpty() && row.path("Type").asText("").equals("management")) {
+        if (policies.isEmpty() && row.path("Type").asString("").equals("management")) {
             policies.addObject().put("ID", AclTables.MANAGEMENT);
         }
-        String rules = row.path("Rules").asText("");
+        String rules = row.path("Rules").asString("");
         // Consul ignores the rules of a management token, and of a token that has any other grant.
         if (!rules.isEmpty()
                 && Stream.of("Policies", "Roles", "ServiceIdentities", "NodeIdentities")
                         .allMatch(field -> row.path(field).isEmpty())) {
-            AclPolicy legacyPolicy = legacyPolicy(row.path("AccessorID").asText(), rules);
+            AclPolicy legacyPolicy = legacyPolicy(row.path("AccessorID").asString(""), rules);
             policies.addObject().put("ID", legacyPolicy.id());
             ops.add(tx -> AclTables.put(tx, AclTables.POLICIES, legacyPolicy));
         }
@@ -236,7 +235,7 @@ final class AclImporter {
     }
 
     /** Returns the IDs or names in a deletion, in lowercase. */
-    private static List<String> keys(JsonNode list) throws JsonProcessingException {
+    private static List<String> keys(JsonNode list) {
         var texts = new ArrayList<String>();
         for (JsonNode each : list) {
             texts.add(Keys.fold(ConsulStructMapper.record(each, String.class)));

@@ -3,9 +3,6 @@ package registry.consul;
 import static registry.server.authmethod.AuthMethodTables.METHODS;
 import static registry.server.authmethod.AuthMethodTables.RULES;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -19,6 +16,8 @@ import registry.server.authmethod.AuthMethodValidator;
 import registry.server.authmethod.BindingRule;
 import registry.server.state.Keys;
 import registry.server.state.Op;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Converts the auth methods and binding rules in Consul's snapshots and Raft log to state store operations. If the
@@ -28,11 +27,11 @@ import registry.server.state.Op;
 final class AuthMethodImporter {
     private AuthMethodImporter() {}
 
-    static Op<?> methods(Iterable<JsonNode> rows, Map<String, Integer> skipped) throws JsonProcessingException {
+    static Op<?> methods(Iterable<JsonNode> rows, Map<String, Integer> skipped) {
         var ops = new ArrayList<Op<?>>();
         for (JsonNode value : rows) {
             ObjectNode row = ConsulStructMapper.record(value, ObjectNode.class);
-            String key = Keys.fold(row.path("Name").asText());
+            String key = Keys.fold(row.path("Name").asString(""));
             try {
                 AuthMethod method = decode(row);
                 AuthMethodValidator.validate(method);
@@ -67,7 +66,7 @@ final class AuthMethodImporter {
         });
     }
 
-    static Op<?> rules(Iterable<JsonNode> rows) throws JsonProcessingException {
+    static Op<?> rules(Iterable<JsonNode> rows) {
         var ops = new ArrayList<Op<?>>();
         for (JsonNode row : rows) {
             BindingRule rule = ConsulStructMapper.record(row, BindingRule.class);

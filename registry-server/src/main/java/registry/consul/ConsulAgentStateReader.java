@@ -1,7 +1,5 @@
 package registry.consul;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.DirectoryStream;
@@ -21,6 +19,9 @@ import registry.api.HealthCheck;
 import registry.api.json.Json;
 import registry.common.os.DurableFiles;
 import registry.common.os.TextFiles;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The services and checks that were registered through a Consul agent's API. Consul stores each registration as a JSON
@@ -53,7 +54,7 @@ public record ConsulAgentStateReader(List<ObjectNode> services, List<ObjectNode>
                 files(dataDir.resolve(SERVICES), now, unreadable, (file, _) -> service(file, unreadable));
         Map<String, String> statuses = new HashMap<>();
         files(dataDir.resolve(CHECKS).resolve("state"), now, unreadable, (file, _) -> {
-            boolean isExpired = file.path("Expires").longValue() <= now.getEpochSecond();
+            boolean isExpired = file.path("Expires").longValue(0) <= now.getEpochSecond();
             statuses.put(text(file, "CheckID"), isExpired ? HealthCheck.CRITICAL : text(file, "Status"));
             return null;
         });
@@ -85,7 +86,7 @@ public record ConsulAgentStateReader(List<ObjectNode> services, List<ObjectNode>
                     if (body != null) {
                         read.add(body);
                     }
-                } catch (IOException | UncheckedIOException | IllegalArgumentException e) {
+                } catch (IOException | UncheckedIOException | JacksonException | IllegalArgumentException e) {
                     unreadable.add(file + ": " + DurableFiles.reason(e));
                 }
             }
@@ -107,7 +108,7 @@ public record ConsulAgentStateReader(List<ObjectNode> services, List<ObjectNode>
         if (!text(service, "Kind").isEmpty()) {
             throw new IllegalArgumentException("service mesh proxies and gateways are not supported");
         }
-        ObjectNode body = service.deepCopy();
+        var body = (ObjectNode) service.deepCopy();
         if (ConsulStructMapper.keepDefaultPort(body)) {
             skipped.add("the additional ports of service " + text(service, "ID") + ": a service has only one port");
         }
@@ -149,7 +150,7 @@ public record ConsulAgentStateReader(List<ObjectNode> services, List<ObjectNode>
             body.put(name, text(check, name));
         }
         // The file has the status of the registration, even if the TTL expired long ago.
-        Duration ttl = Duration.ofNanos(body.path("TTL").longValue());
+        Duration ttl = Duration.ofNanos(body.path("TTL").longValue(0));
         boolean isExpired = ttl.isPositive() && age.compareTo(ttl) >= 0;
         String initialStatus = isExpired ? HealthCheck.CRITICAL : text(check, "Status");
         return body.put("ID", id)
@@ -159,6 +160,6 @@ public record ConsulAgentStateReader(List<ObjectNode> services, List<ObjectNode>
     }
 
     private static String text(JsonNode object, String field) {
-        return object.path(field).asText("");
+        return object.path(field).asString("");
     }
 }

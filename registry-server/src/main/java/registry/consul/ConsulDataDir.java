@@ -98,7 +98,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
     }
 
     private static boolean isValid(Snapshot snapshot) throws IOException {
-        String expected = snapshot.meta.json().path("CRC").asText();
+        String expected = snapshot.meta.json().path("CRC").asString("");
         Path state = snapshot.directory.resolve(ConsulArchive.STATE);
         if (!Files.exists(state)) {
             return false;
@@ -111,7 +111,7 @@ record ConsulDataDir(Path logFile, @Nullable Snapshot snapshot, SnapshotMeta met
 
     @Override
     public long bytes() {
-        return snapshot == null ? 0 : snapshot.meta.json().path("Size").longValue();
+        return snapshot == null ? 0 : snapshot.meta.json().path("Size").longValue(0);
     }
 
     @Override

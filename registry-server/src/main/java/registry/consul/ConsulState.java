@@ -1,7 +1,5 @@
 package registry.consul;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -33,6 +31,8 @@ import registry.server.state.FeatureLevels;
 import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
 
 /** The state of a Consul cluster, read from a snapshot archive or from the data directory of a stopped server. */
 public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {

@@ -1,11 +1,5 @@
 package registry.consul;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.exc.MismatchedInputException;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.BinaryNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -17,6 +11,13 @@ import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.server.session.SessionEndpoint;
 import registry.server.state.Keys;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.exc.MismatchedInputException;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.BinaryNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Converts the Go structs in Consul's rows and commands to the registry's records. A conversion may modify its input.
@@ -27,21 +28,21 @@ final class ConsulStructMapper {
     /**
      * Converts the JSON form of a Go struct to an instance of {@code type}.
      *
-     * @throws JsonProcessingException if the value is missing or cannot be converted to {@code type}
+     * @throws JacksonException if the value is missing or cannot be converted to {@code type}
      */
-    static <T> T record(JsonNode value, Class<T> type) throws JsonProcessingException {
+    static <T> T record(JsonNode value, Class<T> type) {
         for (JsonNode definition : value.findValues("Definition")) {
             // Keep only the fields of a check definition that are set.
             definition.properties().removeIf(field -> Json.isZero(field.getValue()));
         }
         T record = Json.mapper().treeToValue(value, type);
         if (record == null) {
-            throw MismatchedInputException.from(null, type, "missing value");
+            throw MismatchedInputException.from((JsonParser) null, type, "missing value");
         }
         return record;
     }
 
-    static CatalogRegistration registration(JsonNode row, Map<String, Integer> skipped) throws JsonProcessingException {
+    static CatalogRegistration registration(JsonNode row, Map<String, Integer> skipped) {
         keepDefaultPort(row.path("Service"), skipped);
         if (row.path("Check").isObject()) {
             ((ObjectNode) row).withArrayProperty("Checks").add(row.path("Check"));
@@ -59,7 +60,7 @@ final class ConsulStructMapper {
             return false;
         }
         ports.valueStream()
-                .filter(port -> port.path("Default").booleanValue())
+                .filter(port -> port.path("Default").booleanValue(false))
                 .forEach(port -> row.set("Port", port.path("Port")));
         return ports.size() > 1;
     }
@@ -72,9 +73,9 @@ final class ConsulStructMapper {
     }
 
     /** Converts a key. Consul stores the ID of its session in the case that the client used. */
-    static KvPair pair(JsonNode entry) throws JsonProcessingException {
-        if (entry instanceof ObjectNode row && row.path("Session").isTextual()) {
-            row.put("Session", Keys.fold(row.path("Session").asText()));
+    static KvPair pair(JsonNode entry) {
+        if (entry instanceof ObjectNode row && row.path("Session").isString()) {
+            row.put("Session", Keys.fold(row.path("Session").asString("")));
         }
         String escapedKey = null;
         if (entry instanceof ObjectNode row && row.path("Key") instanceof BinaryNode key) {
@@ -100,7 +101,7 @@ final class ConsulStructMapper {
     }
 
     /** Converts a prepared query. Consul stores its ID and session in the case that the last update used. */
-    static PreparedQuery query(JsonNode row, Map<String, Integer> skipped) throws JsonProcessingException {
+    static PreparedQuery query(JsonNode row, Map<String, Integer> skipped) {
         ForeignData.removeFailoverTargets(row, skipped);
         PreparedQuery query = record(row, PreparedQuery.class);
         return query.withId(Keys.fold(query.id())).withSession(Keys.fold(query.session()));
@@ -110,7 +111,7 @@ final class ConsulStructMapper {
      * Converts a session. Before Consul 1.7, its checks were in {@code Checks} instead of {@code NodeChecks}. Later
      * versions can use both fields.
      */
-    static Session session(JsonNode row) throws JsonProcessingException {
+    static Session session(JsonNode row) {
         if (!row.path("Checks").isEmpty()) {
             List<JsonNode> checks = Stream.of("Checks", "NodeChecks")
                     .flatMap(field -> row.path(field).valueStream())

@@ -1,9 +1,5 @@
 package registry.consul;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,6 +16,10 @@ import registry.server.catalog.MetadataValidator;
 import registry.server.kv.KvTable;
 import registry.server.state.State;
 import registry.server.state.Tx;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Rewrites a state so that Consul 1.9.8 can restore it. A Consul server panics if it cannot decode or index a row of a

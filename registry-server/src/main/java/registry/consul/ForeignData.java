@@ -1,9 +1,9 @@
 package registry.consul;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import java.util.List;
 import java.util.Map;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
 
 /**
  * The data of cluster peers and of non-default namespaces and partitions. An import skips it, because its names can
@@ -59,12 +59,13 @@ final class ForeignData {
                 && (!isDefault(value, "Namespace")
                         || !isDefault(value, "Partition")
                         || PEER_FIELDS.stream()
-                                .anyMatch(field -> !value.path(field).asText("").isEmpty())
+                                .anyMatch(
+                                        field -> !value.path(field).asString("").isEmpty())
                         || OBJECTS.stream().map(value::path).anyMatch(ForeignData::isForeign));
     }
 
     private static boolean isDefault(JsonNode value, String field) {
-        String name = value.path(field).asText("");
+        String name = value.path(field).asString("");
         return name.isEmpty() || name.equals("default");
     }
 }

@@ -1,8 +1,5 @@
 package registry.consul;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -10,6 +7,9 @@ import java.util.Set;
 import org.msgpack.core.ExtensionTypeHeader;
 import org.msgpack.core.MessageFormat;
 import org.msgpack.core.MessageUnpacker;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A decoder that converts Consul's MessagePack to JSON trees. The trees have the same field names as the HTTP API.
@@ -77,9 +77,9 @@ final class MsgpackDecoder {
      * Returns the content of a decoded byte array, which is a string if it happens to be valid UTF-8. The result is
      * empty for a null or missing value.
      */
-    static byte[] bytesOf(JsonNode value) throws IOException {
-        if (value.isTextual()) {
-            return value.textValue().getBytes(StandardCharsets.UTF_8);
+    static byte[] bytesOf(JsonNode value) {
+        if (value.isString()) {
+            return value.stringValue().getBytes(StandardCharsets.UTF_8);
         }
         return value.isBinary() ? value.binaryValue() : new byte[0];
     }
@@ -116,6 +116,6 @@ final class MsgpackDecoder {
     private static JsonNode text(byte[] bytes) {
         String text = new String(bytes, StandardCharsets.UTF_8);
         boolean replaced = text.indexOf('\uFFFD') >= 0 && !Arrays.equals(text.getBytes(StandardCharsets.UTF_8), bytes);
-        return replaced ? JSON.binaryNode(bytes) : JSON.textNode(text);
+        return replaced ? JSON.binaryNode(bytes) : JSON.stringNode(text);
     }
 }

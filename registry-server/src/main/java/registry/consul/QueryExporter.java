@@ -1,6 +1,5 @@
 package registry.consul;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.google.re2j.PatternSyntaxException;
 import java.util.List;
 import java.util.Objects;
@@ -16,6 +15,7 @@ import registry.api.json.Json;
 import registry.common.filter.BoundedRegex;
 import registry.server.preparedquery.QueryTable;
 import registry.server.state.Tx;
+import tools.jackson.databind.JsonNode;
 
 /** The part of {@link ExportAdapter} that handles prepared queries. Consul compiles each template during a restore. */
 final class QueryExporter {
@@ -71,8 +71,8 @@ final class QueryExporter {
     }
 
     private static boolean isHil(JsonNode value) {
-        return value.isTextual()
-                ? HIL.matcher(value.textValue()).matches()
+        return value.isString()
+                ? HIL.matcher(value.stringValue()).matches()
                 : value.valueStream().allMatch(QueryExporter::isHil);
     }
 

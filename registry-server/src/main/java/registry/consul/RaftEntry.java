@@ -1,6 +1,5 @@
 package registry.consul;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.WireFormat;
 import java.io.IOException;
@@ -8,6 +7,7 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessagePackException;
+import tools.jackson.databind.JsonNode;
 
 /**
  * An entry of Consul's Raft log.
@@ -68,9 +68,9 @@ record RaftEntry(
         boolean isCheckpoint =
                 extensions.length >= Long.BYTES && ByteBuffer.wrap(extensions).getLong() == CHECKPOINT_MAGIC;
         return new RaftEntry(
-                entry.path("Index").longValue(),
-                entry.path("Term").longValue(),
-                entry.path("Type").intValue(),
+                entry.path("Index").longValue(0),
+                entry.path("Term").longValue(0),
+                entry.path("Type").intValue(0),
                 MsgpackDecoder.bytesOf(entry.path("Data")),
                 extensions.length == 0 || isCheckpoint ? null : Chunk.of(extensions));
     }

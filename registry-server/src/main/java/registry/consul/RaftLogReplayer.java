@@ -1,9 +1,5 @@
 package registry.consul;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -37,6 +33,10 @@ import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.Tx;
 import registry.server.txn.TxnOp;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Applies the commands of Consul's Raft log to an imported state. */
 final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
@@ -72,7 +72,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
                     // An update may have pointed an imported query at a peer.
                     apply(
                             index,
-                            new QueryOp.Delete(Keys.fold(request.at("/Query/ID").asText())));
+                            new QueryOp.Delete(Keys.fold(request.at("/Query/ID").asString(""))));
                 }
                 return;
             }
@@ -82,7 +82,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
             if (op != null) {
                 apply(index, op);
             }
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             ImportReport.count(skipped, "commands of type " + MessageType.title(type) + " that could not be parsed");
         } catch (MessagePackException | IllegalArgumentException | ClassCastException e) {
             // The command is not MessagePack, has an unknown verb, or has a scalar in place of a map.
@@ -95,10 +95,10 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
      * updated or deleted after the leader had read them.
      */
     private void removeStaleUpgrades(JsonNode request) {
-        if (request.path("CAS").booleanValue() && request.path("Tokens") instanceof ArrayNode tokens) {
+        if (request.path("CAS").booleanValue(false) && request.path("Tokens") instanceof ArrayNode tokens) {
             tokens.removeIf(
-                    token -> legacyWrites.getOrDefault(token.path("SecretID").asText(), 0L)
-                            > token.path("ModifyIndex").longValue());
+                    token -> legacyWrites.getOrDefault(token.path("SecretID").asString(""), 0L)
+                            > token.path("ModifyIndex").longValue(0));
         }
     }
 
@@ -139,7 +139,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
             // Tombstone garbage collection does not need to be replayed.
             case TOMBSTONE -> null;
             case ACL -> {
-                legacyWrites.put(request.path("ACL").path("ID").asText(), index);
+                legacyWrites.put(request.path("ACL").path("ID").asString(""), index);
                 yield AclImporter.legacyCommand(state, request, skipped);
             }
             case ACL_BOOTSTRAP,
@@ -200,7 +200,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
 
     private static KvWrite write(JsonNode request) throws IOException {
         KvPair entry = ConsulStructMapper.pair(request.path("DirEnt"));
-        String verb = request.path("Op").asText().toUpperCase(Locale.ROOT).replace('-', '_');
+        String verb = request.path("Op").asString("").toUpperCase(Locale.ROOT).replace('-', '_');
         return new KvWrite(
                 KvWrite.Verb.valueOf(verb),
                 entry.key(),
@@ -212,14 +212,14 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
 
     private Op<?> session(JsonNode request) throws IOException {
         Session session = ConsulStructMapper.session(request.path("Session"));
-        return request.path("Op").asText().equals("destroy")
+        return request.path("Op").asString("").equals("destroy")
                 ? new SessionOp.Destroy(Keys.fold(session.id()))
                 : new SessionOp.Create(session, ConsulStructMapper.graceMillis(session));
     }
 
     private Op<?> query(JsonNode request) throws IOException {
         PreparedQuery query = ConsulStructMapper.query(request.path("Query"), skipped);
-        if (request.path("Op").asText().equals("delete")) {
+        if (request.path("Op").asString("").equals("delete")) {
             return new QueryOp.Delete(query.id());
         }
         // The earlier version of an updated query may have been skipped.
@@ -234,8 +234,8 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
             // Consul's operation struct has one field per kind of operation. Remove the unused
             // fields, which are null or have no verb.
             each.properties()
-                    .removeIf(step -> step.getValue().path("Verb").asText().isEmpty());
-            if (each.at("/Node/Verb").asText().startsWith("delete")
+                    .removeIf(step -> step.getValue().path("Verb").asString("").isEmpty());
+            if (each.at("/Node/Verb").asString("").startsWith("delete")
                     && each.at("/Node/Node") instanceof ObjectNode node) {
                 node.remove("ID"); // Consul has deleted the node by its name.
             }
@@ -260,7 +260,7 @@ final class RaftLogReplayer implements IOBiConsumer<Long, byte[]> {
     private static Txn.Kv kv(JsonNode step) throws IOException {
         KvPair entry = ConsulStructMapper.pair(step.path("DirEnt"));
         return new Txn.Kv(
-                step.path("Verb").asText(),
+                step.path("Verb").asString(""),
                 entry.key(),
                 entry.value(),
                 entry.flags(),

@@ -1,8 +1,6 @@
 package registry.consul;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.lang.reflect.Method;
 import java.lang.reflect.RecordComponent;
@@ -44,6 +42,8 @@ import registry.server.preparedquery.QueryTable;
 import registry.server.session.SessionRow;
 import registry.server.session.SessionTable;
 import registry.server.state.State;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Converts the registry's state to the rows of a Consul 1.9.8 snapshot. Each row is a tree of maps, lists, strings,
@@ -193,7 +193,7 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
      */
     private Object service(NodeService service, boolean byAgent) {
         SortedMap<String, @Nullable Object> row = fields(service);
-        boolean isNative = service.connect().path("Native").booleanValue();
+        boolean isNative = service.connect().path("Native").booleanValue(false);
         row.put("Connect", row("Native", isNative, "SidecarService", null));
         row.put("LocallyRegisteredAsSidecar", false);
         row.put("Proxy", proxy(service));
@@ -209,7 +209,7 @@ record SnapshotExporter(State state, IOBiConsumer<MessageType, Object> sink) {
      * their zero values.
      */
     private static Object proxy(NodeService service) {
-        ObjectNode proxy = PROXY.deepCopy();
+        var proxy = (ObjectNode) PROXY.deepCopy();
         service.proxy().properties().stream()
                 .filter(field -> !field.getValue().isEmpty() || field.getValue().isValueNode())
                 .forEach(field -> proxy.set(field.getKey(), field.getValue()));

@@ -1,7 +1,5 @@
 package registry.consul;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -25,6 +23,8 @@ import registry.server.state.Keys;
 import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.Tx;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
 
 /** Builds the registry's replicated state from the rows of a Consul snapshot. */
 final class SnapshotImporter {
@@ -71,15 +71,15 @@ final class SnapshotImporter {
                 case ACL_BINDING_RULE -> aclObjects.add(AuthMethodImporter.rules(List.of(row)));
                 case null, default -> MessageType.countSkipped(type, skipped);
             }
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             ImportReport.count(skipped, "rows of type " + MessageType.title(type) + " that could not be parsed");
         }
     }
 
     private void registration(JsonNode row) throws IOException {
         CatalogRegistration registration = ConsulStructMapper.registration(row, skipped);
-        long created = row.path("CreateIndex").longValue();
-        long modified = row.path("ModifyIndex").longValue();
+        long created = row.path("CreateIndex").longValue(0);
+        long modified = row.path("ModifyIndex").longValue(0);
         // The snapshots of Consul 1.7 omit the indexes of nodes.
         Node node = registration.toNode(datacenter).withIndexes(created == 0 ? state.index() : created, modified);
         if (nodes.add(Keys.fold(node.node()))) {

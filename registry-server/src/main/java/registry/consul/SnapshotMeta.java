@@ -1,12 +1,12 @@
 package registry.consul;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import registry.api.json.Json;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
 
 /**
  * The content of a Consul snapshot's {@code meta.json}.
@@ -32,12 +32,12 @@ public record SnapshotMeta(int version, String id, long index, long term, List<S
         List<String> servers = new ArrayList<>();
         json.path("Configuration")
                 .path("Servers")
-                .forEach(server -> servers.add(server.path("Address").asText()));
+                .forEach(server -> servers.add(server.path("Address").asString("")));
         return new SnapshotMeta(
-                json.path("Version").intValue(),
-                json.path("ID").asText(),
-                json.path("Index").longValue(),
-                json.path("Term").longValue(),
+                json.path("Version").intValue(0),
+                json.path("ID").asString(""),
+                json.path("Index").longValue(0),
+                json.path("Term").longValue(0),
                 List.copyOf(servers),
                 json);
     }

@@ -1,6 +1,5 @@
 package registry.consul;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -8,6 +7,7 @@ import org.msgpack.core.MessageInsufficientBufferException;
 import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessagePackException;
 import org.msgpack.core.MessageUnpacker;
+import tools.jackson.databind.JsonNode;
 
 /** Reads {@code state.bin}, which has a header followed by rows. A type byte precedes each row. */
 final class StateFile {

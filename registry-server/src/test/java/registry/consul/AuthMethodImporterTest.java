@@ -6,7 +6,6 @@ import static org.awaitility.Awaitility.await;
 import static registry.server.authmethod.AuthMethodTables.METHODS;
 import static registry.server.authmethod.AuthMethodTables.RULES;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -29,6 +28,7 @@ import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
 import registry.server.state.Op;
 import registry.server.state.State;
+import tools.jackson.databind.JsonNode;
 
 class AuthMethodImporterTest {
     private static final String METHOD_ROWS = """

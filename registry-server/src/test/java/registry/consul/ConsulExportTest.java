@@ -2,7 +2,6 @@ package registry.consul;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -23,6 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessageUnpacker;
 import registry.server.TestServer;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests the export of registry snapshots to Consul's format. The tests compare the exported rows with snapshots that
@@ -127,7 +127,7 @@ class ConsulExportTest {
         StateFile.read(new ByteArrayInputStream(ConsulFiles.state(archive)), (type, value, bytes) -> {
             if (!SERVER_GENERATED_TYPES.contains(MessageType.of(type))) {
                 List<String> names = new ArrayList<>();
-                value.fieldNames().forEachRemaining(names::add);
+                value.propertyNames().forEach(names::add);
                 keys.putIfAbsent(MessageType.title(type), names);
             }
         });
@@ -153,7 +153,7 @@ class ConsulExportTest {
         var names = new TreeSet<String>();
         StateFile.read(
                 new ByteArrayInputStream(ConsulFiles.state(archive)),
-                (type, value, bytes) -> value.path("Check").fieldNames().forEachRemaining(names::add));
+                (type, value, bytes) -> value.path("Check").propertyNames().forEach(names::add));
         return names;
     }
 
@@ -210,7 +210,7 @@ class ConsulExportTest {
         var keys = new TreeSet<String>();
         StateFile.read(
                 new ByteArrayInputStream(ConsulFiles.state(file)),
-                (_, value, _) -> value.at("/Service/Meta").fieldNames().forEachRemaining(keys::add));
+                (_, value, _) -> value.at("/Service/Meta").propertyNames().forEach(keys::add));
         assertThat(keys).containsExactly("fits");
     }
 }

@@ -1,7 +1,5 @@
 package registry.consul;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -19,6 +17,8 @@ import registry.rpc.ServerRequest;
 import registry.server.TestServer;
 import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotEndpoint;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Helpers for reading the test data that was recorded from Consul 1.9.8: snapshots, data directories and HTTP
@@ -84,7 +84,7 @@ final class ConsulFiles {
         if (response instanceof ObjectNode row) {
             row.remove("ModifyIndex");
             if (row.has("Flags")) {
-                row.put("Flags", row.path("Flags").doubleValue());
+                row.put("Flags", row.path("Flags").doubleValue(0));
             }
         }
         return response;

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -19,6 +18,7 @@ import java.util.Map;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
 import registry.testsupport.Prerequisites;
+import tools.jackson.databind.JsonNode;
 
 /** A real Consul server with ACLs. {@code dev/install/consul.sh} provides the binary. */
 final class ConsulServer implements AutoCloseable {

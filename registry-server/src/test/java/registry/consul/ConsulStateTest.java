@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -35,6 +33,8 @@ import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
 import registry.server.kv.KvTable;
 import registry.server.state.State;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Tests reading and importing Consul's snapshots and data directories. After an import, the server must return the same
@@ -169,9 +169,9 @@ class ConsulStateTest {
         var rows = new ArrayList<JsonNode>();
         list.forEach(row -> rows.add(((ObjectNode) row).without(List.of("Hash", "SecretID"))));
         // Skip the initial management token, which comes from the test cluster's configuration.
-        rows.removeIf(row -> row.path("Description").asText().startsWith("Initial"));
+        rows.removeIf(row -> row.path("Description").asString().startsWith("Initial"));
         // Skip the built-in policy that Consul added in 1.16. The test data was recorded with an older version.
-        rows.removeIf(row -> row.path("Name").asText().startsWith("builtin/"));
+        rows.removeIf(row -> row.path("Name").asString().startsWith("builtin/"));
         return rows;
     }
 

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -25,6 +24,7 @@ import registry.server.TestServer;
 import registry.server.acl.AclTables;
 import registry.server.acl.PolicyTemplates;
 import registry.server.config.AclConfig;
+import tools.jackson.databind.JsonNode;
 
 /** Restores exports in a real Consul, which panics if it cannot load a row. */
 @Tag("verify")
@@ -83,7 +83,7 @@ class ExportRestoreTest {
                 for (String body : List.of(grants, "\"Roles\": [{\"Name\": \"%s\"}]".formatted(role))) {
                     secrets.add(write("PUT /v1/acl/token", "{" + body + "}")
                             .path("SecretID")
-                            .asText());
+                            .asString());
                 }
             }
         }
@@ -101,8 +101,8 @@ class ExportRestoreTest {
         List<String> all = new ArrayList<>();
         for (String secret : secrets) {
             List<String> expected =
-                    test.as(secret).write("POST " + AUTHORIZE, "", probes).findValuesAsText("Allow");
-            assertThat(consul.call("POST", AUTHORIZE, secret, probes).findValuesAsText("Allow"))
+                    test.as(secret).write("POST " + AUTHORIZE, "", probes).findValuesAsString("Allow");
+            assertThat(consul.call("POST", AUTHORIZE, secret, probes).findValuesAsString("Allow"))
                     .isEqualTo(expected);
             all.addAll(expected);
         }
@@ -119,7 +119,7 @@ class ExportRestoreTest {
         assertThat(rollBack()).isEmpty();
 
         JsonNode service = read("/v1/query/geo-Pweb/explain").at("/Query/Service");
-        assertThat(service.path("Service").asText()).isEqualTo("Pweb");
+        assertThat(service.path("Service").asString()).isEqualTo("Pweb");
         assertThat(service.at("/Failover/Datacenters")).hasToString("[\"dc2\"]");
     }
 
@@ -143,7 +143,7 @@ class ExportRestoreTest {
 
         List<String> warnings = rollBack();
 
-        List<String> restored = read("/v1/query").findValuesAsText("Name");
+        List<String> restored = read("/v1/query").findValuesAsString("Name");
         assertThat(restored).hasSizeGreaterThanOrEqualTo(8);
         assertThat(names)
                 .allMatch(name ->
@@ -183,7 +183,8 @@ class ExportRestoreTest {
 
         assertThat(read("/v1/kv/?keys")).hasToString("[\"new\"]");
         JsonNode proxy = read("/v1/catalog/service/web").at("/0/ServiceProxy");
-        assertThat(proxy.path("DestinationServiceName").asText()).isEqualTo("db");
-        assertThat(proxy.path("Upstreams").findValuesAsText("DestinationName")).containsExactly("a");
+        assertThat(proxy.path("DestinationServiceName").asString()).isEqualTo("db");
+        assertThat(proxy.path("Upstreams").findValuesAsString("DestinationName"))
+                .containsExactly("a");
     }
 }

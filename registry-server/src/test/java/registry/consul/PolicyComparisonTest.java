@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.consul.ConsulServer.ROOT;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -26,6 +25,7 @@ import registry.common.acl.DefaultPolicy;
 import registry.consul.PolicyGenerator.Stricter;
 import registry.server.TestServer;
 import registry.server.config.AclConfig;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Compares the permissions of generated policies with those in a real Consul. The policies reach the registry twice:
@@ -186,7 +186,7 @@ class PolicyComparisonTest {
         // Consul assigns the accessor IDs of legacy tokens in the background.
         await().until(() -> consul.call("GET", "/v1/acl/tokens", ROOT, "")
                 .valueStream()
-                .noneMatch(token -> token.path("AccessorID").asText().isEmpty()));
+                .noneMatch(token -> token.path("AccessorID").asString().isEmpty()));
         return legacy;
     }
 

@@ -103,7 +103,7 @@ class RevertedClientTest {
         try {
             ApiResponse response = client.call(
                     ServerRequest.of(SessionEndpoint.CREATE, Credential.NONE).withBody(body));
-            acknowledged.put(name, Json.tree(response.body()).path("ID").asText());
+            acknowledged.put(name, Json.tree(response.body()).path("ID").asString());
         } catch (ApiException e) {
             assertThat(e.kind()).as("%s: %s", name, e.text()).isEqualTo(Kind.UNKNOWN);
             assertThat(interrupted).as("the writes that may fail").contains(name);
@@ -113,7 +113,7 @@ class RevertedClientTest {
     }
 
     private ApiResponse attempt(ServerRequest request, RetryState retryState) throws InterruptedException {
-        String name = Json.tree(request.body()).path("Name").asText();
+        String name = Json.tree(request.body()).path("Name").asString();
         if (afterResume != null) {
             assertThat(retryState.requestId()).isEqualTo(pending.get(name));
             restore(afterResume);

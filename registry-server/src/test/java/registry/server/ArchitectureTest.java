@@ -61,7 +61,8 @@ class ArchitectureTest {
                     "registry.common..",
                     "org.pcollections..",
                     "com.google.errorprone.annotations..",
-                    "com.fasterxml.jackson..",
+                    "com.fasterxml.jackson.annotation..",
+                    "tools.jackson..",
                     "org.jspecify.."));
 
     @ArchTest

@@ -1,7 +1,6 @@
 package registry.server;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
-import com.fasterxml.jackson.databind.JsonNode;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
 import java.lang.reflect.Type;
@@ -17,6 +16,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.ConsulNamingStrategy;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Generates JSON for a record type by reflection. A few fields get an extreme value. Most fields are absent or valid,

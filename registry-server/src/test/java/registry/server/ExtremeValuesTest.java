@@ -5,7 +5,6 @@ import static java.util.Map.entry;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -74,6 +73,7 @@ import registry.server.snapshot.SnapshotEndpoint;
 import registry.server.state.Op;
 import registry.server.txn.TxnEndpoint;
 import registry.server.upgrade.FeatureLevelOp;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A property test that verifies that the state can be written to a snapshot and read back after any accepted command.
@@ -349,8 +349,8 @@ class ExtremeValuesTest {
             if (route.kind() != RpcRoute.Kind.QUERY && (body.has("ID") || body.has("AccessorID"))) {
                 lastIds.put(
                         collection(route),
-                        body.path(body.has("AccessorID") ? "AccessorID" : "ID").asText());
-                lastSecret = body.path("SecretID").asText(lastSecret);
+                        body.path(body.has("AccessorID") ? "AccessorID" : "ID").asString());
+                lastSecret = body.path("SecretID").asString(lastSecret);
             }
         }
     }

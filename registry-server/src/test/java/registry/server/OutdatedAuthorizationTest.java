@@ -134,6 +134,6 @@ class OutdatedAuthorizationTest {
     }
 
     private String manage(String route, Object body, String field) {
-        return test.as("root").write(route, "", body).path(field).asText();
+        return test.as("root").write(route, "", body).path(field).asString();
     }
 }

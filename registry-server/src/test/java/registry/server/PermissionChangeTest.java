@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,6 +23,7 @@ import registry.api.KvWrite;
 import registry.common.acl.DefaultPolicy;
 import registry.rpc.ApiResponse;
 import registry.server.config.AclConfig;
+import tools.jackson.databind.JsonNode;
 
 /** Tests reads with tokens whose permissions change concurrently. */
 class PermissionChangeTest {
@@ -73,7 +73,7 @@ class PermissionChangeTest {
      */
     private String policy(String id, String name, String rules) {
         String route = "PUT /v1/acl/policy" + (id.isEmpty() ? "" : "/");
-        return write(route, id, Map.of("Name", name, "Rules", rules)).path("ID").asText();
+        return write(route, id, Map.of("Name", name, "Rules", rules)).path("ID").asString();
     }
 
     /** Creates a token and returns its accessor ID and secret. */
@@ -81,7 +81,7 @@ class PermissionChangeTest {
         var body = Map.of("Policies", List.of(Map.of("Name", policy)));
         JsonNode created = write("PUT /v1/acl/token", "", body);
         return new String[] {
-            created.path("AccessorID").asText(), created.path("SecretID").asText()
+            created.path("AccessorID").asString(), created.path("SecretID").asString()
         };
     }
 

@@ -529,7 +529,7 @@ class PermissionsTest {
 
     /** Sends a write and returns the field {@code ID} of the response. */
     private static String create(TestServer test, String route, String body) {
-        return test.write(route, "", Json.tree(body.getBytes(UTF_8))).path("ID").asText();
+        return test.write(route, "", Json.tree(body.getBytes(UTF_8))).path("ID").asString();
     }
 
     static Authorizer resolve(State state, String rules) {

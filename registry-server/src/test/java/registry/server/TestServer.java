@@ -3,7 +3,6 @@ package registry.server;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static registry.testsupport.Waits.WAKEUP_SECONDS;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -41,6 +40,7 @@ import registry.server.raft.LocalConsensus;
 import registry.server.rpc.TokenResolver;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A test server that runs on {@link LocalConsensus} with a manual clock and fake gossip. It provides helper methods for
@@ -275,7 +275,7 @@ public final class TestServer implements AutoCloseable {
 
     /** Creates a session and returns its ID. */
     public String createSession(Session session) {
-        return write("PUT /v1/session/create", "", session).path("ID").asText();
+        return write("PUT /v1/session/create", "", session).path("ID").asString();
     }
 
     /**
@@ -370,7 +370,7 @@ public final class TestServer implements AutoCloseable {
             for (String part : Arrays.asList(field.split("/"))) {
                 node = node.path(part);
             }
-            values.add(node.asText());
+            values.add(node.asString());
         });
         return values;
     }

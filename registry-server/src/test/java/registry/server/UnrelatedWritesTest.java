@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,6 +26,7 @@ import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
 import registry.server.kv.KvOp;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests that random writes by other users neither change the index of an application's data nor end its blocking
@@ -65,10 +65,10 @@ class UnrelatedWritesTest {
         writeAppData();
         appPolicy = write("PUT /v1/acl/policy", "", Map.of("Name", "app", "Rules", APP_RULES))
                 .path("ID")
-                .asText();
+                .asString();
         appToken = write("PUT /v1/acl/token", "", linkingAppPolicy())
                 .path("SecretID")
-                .asText();
+                .asString();
     }
 
     @Test
@@ -163,13 +163,13 @@ class UnrelatedWritesTest {
     }
 
     private void create(String type, String idField, Object body) {
-        String id = write("PUT /v1/acl/" + type, "", body).path(idField).asText();
+        String id = write("PUT /v1/acl/" + type, "", body).path(idField).asString();
         deletions.add(() -> write("DELETE /v1/acl/" + type + "/", id, ""));
     }
 
     private void lock(String key) {
         var session = Map.of("Node", "n1", "NodeChecks", List.of(), "Behavior", "delete");
-        String id = write("PUT /v1/session/create", "", session).path("ID").asText();
+        String id = write("PUT /v1/session/create", "", session).path("ID").asString();
         root.kv(new KvWrite(Verb.LOCK, key, "held".getBytes(UTF_8), 0, 0, id));
         deletions.add(() -> root.session("destroy", id));
     }

@@ -130,7 +130,7 @@ final class HaproxyGuideRecipesTest {
         assertThat(controller.report().path("services"))
                 .hasSize(config.services().size() + config.publish().size())
                 .allMatch(row -> row.path("up").asInt() > 0)
-                .flatMap(row -> row.path("differences").findValuesAsText("address"))
+                .flatMap(row -> row.path("differences").findValuesAsString("address"))
                 .isEmpty();
     }
 

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
@@ -32,6 +31,7 @@ import registry.server.health.summary.SimulatedLeader;
 import registry.server.kv.KvOp;
 import registry.server.session.SessionOp;
 import registry.testsupport.Prerequisites;
+import tools.jackson.databind.JsonNode;
 
 /**
  * An operator's view of a running controller. Its report and the instances of the stub registry pass through the real
@@ -100,7 +100,7 @@ final class Monitoring {
     private void receive(JsonNode message) {
         // The first message only confirms that the watch has started.
         if (!message.get("Changes").isEmpty()) {
-            notifications.add(message.get("text").textValue());
+            notifications.add(message.get("text").stringValue());
         }
     }
 

@@ -1,7 +1,5 @@
 package registry.haproxy;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -17,6 +15,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.dataformat.yaml.YAMLMapper;
 
 /**
  * An example configuration from a guide: an unindented {@code yaml} block on one of the {@link #PAGES}.

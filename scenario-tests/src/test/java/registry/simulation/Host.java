@@ -1,6 +1,5 @@
 package registry.simulation;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -12,6 +11,7 @@ import registry.api.json.Json;
 import registry.common.task.Clock;
 import registry.server.catalog.CatalogOp;
 import registry.server.health.summary.SimulatedLeader;
+import tools.jackson.databind.node.ObjectNode;
 
 /** A host and its agent, which copies the state of the host to the catalog. */
 final class Host {

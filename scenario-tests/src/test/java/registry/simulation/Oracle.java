@@ -1,6 +1,5 @@
 package registry.simulation;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -8,6 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Compares the notifications with what happened in the {@link Site}. Like an operator, it reads only the messages, and
@@ -131,19 +131,19 @@ final class Oracle {
     }
 
     void receive(JsonNode notification) {
-        String text = notification.path("text").asText();
+        String text = notification.path("text").asString();
         note(text.replace("\n", " | "));
         check(!text.contains("SECRET"), "leaked check output", text);
         Set<String> newlyAnnounced = new HashSet<>();
         Set<String> named = new HashSet<>();
         for (JsonNode change : notification.path("Changes")) {
             messages++;
-            String id = change.path("ID").asText();
-            String message =
-                    change.path("Title").asText() + "; " + change.path("Detail").asText();
+            String id = change.path("ID").asString();
+            String message = change.path("Title").asString() + "; "
+                    + change.path("Detail").asString();
             Set<String> names = words(message);
             Incident incident = open.computeIfAbsent(id, _ -> new Incident(new HashSet<>(), new HashSet<>()));
-            switch (change.path("To").asText()) {
+            switch (change.path("To").asString()) {
                 case "down" -> {
                     List<String> down = namesOfOutage(message).stream()
                             .filter(name -> now - lastPossibleOutages.getOrDefault(name, -1000) <= DEADLINE_SECONDS)
@@ -172,7 +172,7 @@ final class Oracle {
                     // A premature end shows up as a missed outage or risk in the next second.
                     check(!incident.names().isEmpty(), "end without a start", id);
                     check(
-                            change.path("To").asText().equals("unknown")
+                            change.path("To").asString().equals("unknown")
                                     || Collections.disjoint(incident.down(), unrecovered),
                             "false recovery",
                             id);

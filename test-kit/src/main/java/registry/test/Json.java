@@ -1,9 +1,5 @@
 package registry.test;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
 import java.io.IOException;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
@@ -12,6 +8,13 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.ObjectWriteContext;
+import tools.jackson.core.json.JsonFactory;
 
 /**
  * A parsed JSON value: an object's fields, an array's elements, or the text of a scalar. The published jar contains a
@@ -27,14 +30,14 @@ record Json(Map<String, Json> fields, List<Json> elements, String text) {
     }
 
     static Json parse(String json) {
-        try (JsonParser parser = FACTORY.createParser(json)) {
+        try (JsonParser parser = FACTORY.createParser(ObjectReadContext.empty(), json)) {
             return parser.nextToken() == null ? MISSING : read(parser);
-        } catch (IOException e) {
-            throw new UncheckedIOException("invalid JSON: " + json, e);
+        } catch (JacksonException e) {
+            throw new UncheckedIOException(new IOException("invalid JSON: " + json, e));
         }
     }
 
-    private static Json read(JsonParser parser) throws IOException {
+    private static Json read(JsonParser parser) {
         if (parser.currentToken().isScalarValue()) {
             return new Json(Map.of(), List.of(), parser.getValueAsString(""));
         }
@@ -46,7 +49,7 @@ record Json(Map<String, Json> fields, List<Json> elements, String text) {
             return new Json(Map.of(), elements, "");
         }
         var fields = new LinkedHashMap<String, Json>();
-        for (String name = parser.nextFieldName(); name != null; name = parser.nextFieldName()) {
+        for (String name = parser.nextName(); name != null; name = parser.nextName()) {
             parser.nextToken();
             fields.put(name, read(parser));
         }
@@ -56,19 +59,17 @@ record Json(Map<String, Json> fields, List<Json> elements, String text) {
     /** Encodes an object whose values are integers, strings, or nested maps and collections. */
     static String write(Map<String, ?> object) {
         var text = new StringWriter();
-        try (JsonGenerator out = FACTORY.createGenerator(text)) {
+        try (JsonGenerator out = FACTORY.createGenerator(ObjectWriteContext.empty(), text)) {
             write(object, out);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
         }
         return text.toString();
     }
 
-    private static void write(Object value, JsonGenerator out) throws IOException {
+    private static void write(Object value, JsonGenerator out) {
         if (value instanceof Map<?, ?> object) {
             out.writeStartObject();
             for (Map.Entry<?, ?> field : object.entrySet()) {
-                out.writeFieldName(field.getKey().toString());
+                out.writeName(field.getKey().toString());
                 write(field.getValue(), out);
             }
             out.writeEndObject();
@@ -78,8 +79,10 @@ record Json(Map<String, Json> fields, List<Json> elements, String text) {
                 write(element, out);
             }
             out.writeEndArray();
+        } else if (value instanceof Number number) {
+            out.writeNumber(number.longValue());
         } else {
-            out.writeObject(value);
+            out.writeString((String) value);
         }
     }
 }

@@ -1,6 +1,5 @@
 package registry.api.compat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
 import java.time.Duration;
@@ -11,6 +10,7 @@ import java.util.TreeMap;
 import registry.api.ApiException;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A JSON value in a request body, with methods that convert it to Java types by the rules of Go's JSON decoder. JSON
@@ -56,17 +56,18 @@ record GoValue(String path, JsonNode json) {
             return RequestBodyDecoder.read(this, body -> body.record(plain));
         }
         return switch (plain.getSimpleName()) {
-            case "String" -> expect("a string", json.isTextual()).asText("");
+            case "String" -> expect("a string", json.isString()).asString("");
             case "int" ->
                 expect("an integer", json.isIntegralNumber() && json.canConvertToInt())
-                        .intValue();
-            case "long" -> expect("a non-negative integer", isUnsigned()).longValue();
-            case "double", "Double" -> expect("a number", isFinite()).doubleValue();
-            case "boolean" -> expect("true or false", json.isBoolean()).booleanValue();
+                        .asInt();
+            case "long" ->
+                expect("a non-negative integer", isUnsigned()).asBigInteger().longValue();
+            case "double", "Double" -> expect("a number", isFinite()).asDouble();
+            case "boolean" -> expect("true or false", json.isBoolean()).asBoolean();
             case "byte[]" ->
                 json.isArray()
                         ? listedBytes()
-                        : bytes(expect("a string", json.isTextual()).asText(""));
+                        : bytes(expect("a string", json.isString()).asString(""));
             case "Duration" -> duration();
             default -> json.isNull() ? Json.mapper().createObjectNode() : object();
         };
@@ -79,7 +80,7 @@ record GoValue(String path, JsonNode json) {
     }
 
     private boolean isFinite() {
-        return json.isNumber() && Double.isFinite(json.doubleValue());
+        return json.isNumber() && Double.isFinite(json.numberValue().doubleValue());
     }
 
     private byte[] bytes(String encoded) {
@@ -98,7 +99,7 @@ record GoValue(String path, JsonNode json) {
             boolean isByte = number.isInt() && number.intValue() >= 0 && number.intValue() <= 255;
             bytes[i] = (byte) new GoValue(path, number)
                     .expect("an integer from 0 to 255", isByte)
-                    .intValue();
+                    .asInt();
         }
         return bytes;
     }
@@ -109,7 +110,7 @@ record GoValue(String path, JsonNode json) {
             if (isFinite()) {
                 return Duration.ofNanos(json.decimalValue().toBigInteger().longValueExact());
             }
-            String text = expect("a duration", json.isTextual()).asText("");
+            String text = expect("a duration", json.isString()).asString("");
             return text.isEmpty() ? Duration.ZERO : GoDuration.parse(text);
         } catch (ArithmeticException e) {
             throw RequestBodyDecoder.decodeError("time: " + path + " is too long");

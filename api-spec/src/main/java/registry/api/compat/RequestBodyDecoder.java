@@ -1,12 +1,6 @@
 package registry.api.compat;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.io.JsonEOFException;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -22,6 +16,12 @@ import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.json.IgnoresUnknownFields;
 import registry.api.json.Json;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.exc.UnexpectedEndOfInputException;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Decodes a JSON request body as Consul 1.9.8 decodes it into a Go struct. Field names are matched regardless of case
@@ -96,32 +96,29 @@ public final class RequestBodyDecoder {
     }
 
     private static JsonFactory factory() {
-        JsonFactory limited = Json.mapper().getFactory().copy();
-        return limited.setStreamReadConstraints(limited.streamReadConstraints()
-                .rebuild()
-                .maxTokenCount(MAX_TOKENS)
-                .build());
+        JsonFactory factory = Json.mapper().tokenStreamFactory();
+        return factory.rebuild()
+                .streamReadConstraints(factory.streamReadConstraints()
+                        .rebuild()
+                        .maxTokenCount(MAX_TOKENS)
+                        .build())
+                .build();
     }
 
     private static GoValue parse(byte[] json) {
-        try (JsonParser parser = FACTORY.createParser(json)) {
+        try (JsonParser parser = FACTORY.createParser(ObjectReadContext.empty(), json)) {
             JsonNode node = Json.mapper().readTree(parser);
             if (node == null) {
                 throw decodeError("EOF");
             }
             return new GoValue("", node);
-        } catch (IOException e) {
+        } catch (JacksonException e) {
             throw decodeError(e);
         }
     }
 
-    private static ApiException decodeError(IOException cause) {
-        return decodeError(
-                switch (cause) {
-                    case JsonEOFException _ -> "unexpected EOF";
-                    case JsonProcessingException e -> Json.message(e);
-                    default -> String.valueOf(cause.getMessage());
-                });
+    private static ApiException decodeError(JacksonException cause) {
+        return decodeError(cause instanceof UnexpectedEndOfInputException ? "unexpected EOF" : Json.message(cause));
     }
 
     /**
@@ -148,13 +145,13 @@ public final class RequestBodyDecoder {
      * @throws ApiException with {@code BAD_REQUEST} if the body is not a valid object of the given type
      */
     public static <T> T readInternal(byte[] json, Class<T> type) {
-        try (JsonParser parser = FACTORY.createParser(json)) {
+        try (JsonParser parser = FACTORY.createParser(ObjectReadContext.empty(), json)) {
             T value = Json.mapper().readValue(parser, type);
             if (value == null) {
                 throw decodeError("expected an object, not null");
             }
             return value;
-        } catch (IOException e) {
+        } catch (JacksonException e) {
             throw decodeError(e);
         }
     }
@@ -227,7 +224,7 @@ public final class RequestBodyDecoder {
         if (part.type() == Instant.class) {
             return null; // Ignore timestamps in requests. Only servers and agents set them.
         }
-        if (part.acceptsSingleValue() && value != null && value.json().isTextual()) {
+        if (part.acceptsSingleValue() && value != null && value.json().isString()) {
             value = new GoValue(value.path(), Json.mapper().createArrayNode().add(value.json()));
         }
         if (part.nullable()) {
@@ -308,7 +305,7 @@ public final class RequestBodyDecoder {
             if (!UNSUPPORTED.contains(name)) {
                 throw decodeError("json: unknown field \"" + field.name() + "\"");
             }
-            if (!field.isUnset() && !field.json().asText().equals("default")) {
+            if (!field.isUnset() && !field.json().asString("").equals("default")) {
                 throw decodeError(field.name()
                         + " is set to "
                         + field.json()

@@ -1,9 +1,9 @@
 package registry.api.compat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Converts API responses to the JSON that Consul's watches pass to their handlers, in which unset fields have Go's zero
@@ -29,8 +29,8 @@ public final class WatchJsonDefaults {
      * empty string.
      */
     public static JsonNode pair(JsonNode pair) {
-        ObjectNode shaped = pair.deepCopy();
-        return shaped.put("Session", pair.path("Session").asText(""));
+        var shaped = (ObjectNode) pair.deepCopy();
+        return shaped.put("Session", pair.path("Session").asString(""));
     }
 
     public static JsonNode pairs(JsonNode pairs) {

@@ -1,11 +1,11 @@
 package registry.api.json;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
-import com.fasterxml.jackson.databind.PropertyNamingStrategies.NamingBase;
 import java.lang.reflect.RecordComponent;
 import java.util.Locale;
 import java.util.Set;
 import java.util.regex.Pattern;
+import tools.jackson.databind.PropertyNamingStrategies.NamingBase;
 
 /**
  * Converts the names of record components to the field names of Consul's API, for example {@code serviceId} to

@@ -1,12 +1,6 @@
 package registry.api.json;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectReader;
-import com.fasterxml.jackson.databind.exc.InvalidFormatException;
-import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
-import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
@@ -15,6 +9,12 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectReader;
+import tools.jackson.databind.exc.InvalidFormatException;
+import tools.jackson.databind.exc.UnrecognizedPropertyException;
 
 /**
  * Reads JSON and rejects unknown fields and enum constants. Use it where ignoring data is unsafe, such as for the
@@ -53,12 +53,12 @@ public final class StrictJson {
             value = Json.read(decoder.reader(), json, offset, length, type);
         } catch (UnrecognizedPropertyException e) {
             throw unknownField(e.getPropertyName());
-        } catch (IOException e) {
+        } catch (JacksonException e) {
             if (e instanceof InvalidFormatException invalid
                     && invalid.getTargetType().isEnum()) {
                 throw new UnknownFieldException("unknown enum constant \"%s\"".formatted(invalid.getValue()));
             }
-            throw new UncheckedIOException(e);
+            throw new UncheckedIOException(Json.checked(e));
         }
         if (decoder.hasUnwrapped()) {
             checkFields(Json.tree(json, offset, length), type);

@@ -1,14 +1,13 @@
 package registry.api.json;
 
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.databind.DeserializationContext;
-import com.fasterxml.jackson.databind.JsonDeserializer;
-import com.fasterxml.jackson.databind.JsonSerializer;
-import com.fasterxml.jackson.databind.SerializerProvider;
-import java.io.IOException;
 import java.math.BigInteger;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.databind.DeserializationContext;
+import tools.jackson.databind.SerializationContext;
+import tools.jackson.databind.ValueDeserializer;
+import tools.jackson.databind.ValueSerializer;
 
 /**
  * JSON serialization of unsigned 64-bit integers that are stored in a {@code long}. Values of 2⁶³ and above are
@@ -17,14 +16,14 @@ import java.math.BigInteger;
 public final class UnsignedLongJson {
     private UnsignedLongJson() {}
 
-    public static final class Writer extends JsonSerializer<Long> {
+    public static final class Writer extends ValueSerializer<Long> {
         @Override
-        public void serialize(Long value, JsonGenerator out, SerializerProvider p) throws IOException {
+        public void serialize(Long value, JsonGenerator out, SerializationContext p) {
             write(value, out);
         }
     }
 
-    public static void write(long value, JsonGenerator out) throws IOException {
+    public static void write(long value, JsonGenerator out) {
         if (value >= 0) {
             out.writeNumber(value);
         } else {
@@ -32,9 +31,9 @@ public final class UnsignedLongJson {
         }
     }
 
-    public static final class Reader extends JsonDeserializer<Long> {
+    public static final class Reader extends ValueDeserializer<Long> {
         @Override
-        public Long deserialize(JsonParser in, DeserializationContext context) throws IOException {
+        public Long deserialize(JsonParser in, DeserializationContext context) {
             if (in.currentToken() != JsonToken.VALUE_NUMBER_INT) {
                 return (Long) context.handleUnexpectedToken(Long.class, in);
             }

@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
 import java.nio.charset.StandardCharsets;
 import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.DeserializationFeature;
 
 class JsonMessageTest {
     static Stream<Arguments> invalidDocuments() {
@@ -31,7 +31,7 @@ class JsonMessageTest {
     void omitsClassesAndOptionsOfJackson(String json, String ending) {
         var reader = Json.mapper().reader().with(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
         var failure = catchThrowableOfType(
-                JsonProcessingException.class, () -> reader.readTree(json.getBytes(StandardCharsets.UTF_8)));
+                JacksonException.class, () -> reader.readTree(json.getBytes(StandardCharsets.UTF_8)));
 
         assertThat(Json.message(failure)).endsWith(ending).doesNotContain("`", "Feature");
     }

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,6 +26,7 @@ import registry.api.KvPair;
 import registry.api.Node;
 import registry.api.NodeService;
 import registry.api.Weights;
+import tools.jackson.databind.JsonNode;
 
 class JsonTest {
     record Box(@Nullable Object value) {}
@@ -83,10 +83,15 @@ class JsonTest {
     void readsLongFieldNamesWithoutRetainingThem() {
         for (int length : new int[] {1_000, 60_000}) {
             byte[] json = Json.write(Map.of("x".repeat(length), 1));
-            String name = Json.tree(json).fieldNames().next();
-            assertThat(Json.tree(json).fieldNames().next()).hasSize(length).isNotSameAs(name);
-            name = Json.read(json, JsonNode.class).fieldNames().next();
-            assertThat(Json.read(json, JsonNode.class).fieldNames().next())
+            String name = Json.tree(json).propertyNames().iterator().next();
+            assertThat(Json.tree(json).propertyNames().iterator().next())
+                    .hasSize(length)
+                    .isNotSameAs(name);
+            name = Json.read(json, JsonNode.class).propertyNames().iterator().next();
+            assertThat(Json.read(json, JsonNode.class)
+                            .propertyNames()
+                            .iterator()
+                            .next())
                     .hasSize(length)
                     .isNotSameAs(name);
         }

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -22,6 +21,7 @@ import registry.it.fixture.Browser;
 import registry.it.fixture.Dns;
 import registry.it.fixture.Launcher;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
 
 /** Tests how each reader of the catalog treats the status of a check, including statuses that are unknown. */
 final class CheckStatusIT {
@@ -83,7 +83,7 @@ final class CheckStatusIT {
     void healthEndpointReturnsStatusUnchanged(Row row) throws Exception {
         String path = "/v1/health/service/" + row.name();
 
-        assertThat(agent.getJson(path).at("/0/Checks/0/Status").asText()).isEqualTo(row.status());
+        assertThat(agent.getJson(path).at("/0/Checks/0/Status").asString()).isEqualTo(row.status());
         assertThat(agent.getJson(path + "?passing")).hasSize(row.instances(/* onlyPassing= */ true));
     }
 
@@ -125,8 +125,8 @@ final class CheckStatusIT {
     private static String firstResult(String checkId) {
         JsonNode check = await().until(
                         () -> agent.getJson("/v1/agent/checks").path(checkId),
-                        each -> each.path("Output").asText().matches("(Aliased check|All checks) .*"));
-        return check.path("Status").asText();
+                        each -> each.path("Output").asString().matches("(Aliased check|All checks) .*"));
+        return check.path("Status").asString();
     }
 
     @Test
@@ -166,8 +166,8 @@ final class CheckStatusIT {
 
         await().untilAsserted(() -> assertThat(agent.getJson("/v1/health/summary?service=" + row.name())
                         .path("ServiceStates"))
-                .filteredOn(service -> service.path("Name").asText().equals(row.name()))
-                .map(service -> service.path("State").asText())
+                .filteredOn(service -> service.path("Name").asString().equals(row.name()))
+                .map(service -> service.path("State").asString())
                 .containsExactly(states.get(row.countsAs())));
     }
 

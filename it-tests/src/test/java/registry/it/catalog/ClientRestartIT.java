@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,6 +17,7 @@ import registry.it.fixture.Cluster;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
+import tools.jackson.databind.ObjectMapper;
 
 /** Tests the procedures for restarting a client agent in {@code docs/guides/maintenance.md}. */
 @ExtendWith(NodeLogs.class)
@@ -93,7 +93,7 @@ final class ClientRestartIT {
     private static String acquireLock(Node client, Node server) throws Exception {
         await().until(() -> state(server).contains("serfHealth"));
         String created = client.put("/v1/session/create", "{\"LockDelay\": \"1ms\"}");
-        String session = new ObjectMapper().readTree(created).get("ID").asText();
+        String session = new ObjectMapper().readTree(created).get("ID").asString();
         client.send("DELETE", "/v1/kv/lock", "");
         await().until(() -> client.put("/v1/kv/lock?acquire=" + session, "").contains("true"));
         assertThat(state(server)).contains("\"Service\":\"web\"", session);

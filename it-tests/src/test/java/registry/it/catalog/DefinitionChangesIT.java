@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.util.Collections;
 import java.util.List;
@@ -15,6 +14,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
+import tools.jackson.databind.ObjectMapper;
 
 /** Watches the passing instances of a service while its definitions change on a client agent. */
 @ExtendWith(NodeLogs.class)
@@ -86,7 +86,7 @@ final class DefinitionChangesIT {
 
     private static void awaitChecks(Node server, String... ids) {
         await().untilAsserted(() -> assertThat(
-                        server.getJson("/v1/health/service/web").findValuesAsText("CheckID"))
+                        server.getJson("/v1/health/service/web").findValuesAsString("CheckID"))
                 .filteredOn(id -> !id.equals("serfHealth"))
                 .containsExactlyInAnyOrder(ids));
     }

@@ -5,8 +5,6 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.channels.ServerSocketChannel;
 import java.time.Duration;
@@ -22,6 +20,8 @@ import registry.it.fixture.Cluster;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** Verifies that check results reach the catalog while the disk of their agent hangs. */
 @ExtendWith(NodeLogs.class)
@@ -84,7 +84,7 @@ final class HungDiskChecksIT {
 
     private static void transferLeadership(Node from, Node to) throws Exception {
         JsonNode self = JSON.readTree(to.get("/v1/agent/self").body());
-        String id = self.at("/Config/NodeID").asText();
+        String id = self.at("/Config/NodeID").asString();
         // A transfer fails if the target does not respond within the election timeout. The target
         // may also have become the leader through an election or an attempt that timed out.
         await().pollDelay(Duration.ZERO).untilAsserted(() -> {
@@ -150,7 +150,7 @@ final class HungDiskChecksIT {
         var response = observer.get("/v1/health/node/" + node.name() + "?stale");
         Map<String, String> statuses = new TreeMap<>();
         for (JsonNode check : JSON.readTree(response.body())) {
-            statuses.put(check.get("CheckID").asText(), check.get("Status").asText());
+            statuses.put(check.get("CheckID").asString(), check.get("Status").asString());
         }
         statuses.remove("serfHealth");
         return statuses;

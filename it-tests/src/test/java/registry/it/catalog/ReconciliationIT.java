@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executors;
@@ -16,6 +15,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Verifies that anti-entropy keeps the agents' registrations in the catalog. {@code GossipIT} tests how membership
@@ -84,9 +84,9 @@ final class ReconciliationIT {
         long restoreMillis = millisUntil(
                 Duration.ofSeconds(60),
                 () -> assertThat(c2.getJson("/v1/catalog/service/sworn"))
-                        .extracting(row -> row.get("Node").asText()
+                        .extracting(row -> row.get("Node").asString()
                                 + " "
-                                + row.get("ServiceID").asText())
+                                + row.get("ServiceID").asString())
                         .containsExactlyInAnyOrder("c1 sworn-1", "c1 sworn-2", "c2 sworn-1", "c2 sworn-2"));
         System.out.printf(
                 "restart of all nodes: registrations were in the catalog %d ms after the agents were ready%n",

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -18,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests how an agent reloads its configuration directory. A reload must not modify the catalog entries of unchanged
@@ -65,7 +65,7 @@ final class ReloadIT {
         assertThat(modifyIndex("web")).isEqualTo(web);
         assertThat(modifyIndex("cache")).isEqualTo(cache);
         assertThat(checkIndex("web-ttl")).isEqualTo(check);
-        assertThat(check("web-ttl").path("Status").asText()).isEqualTo("passing");
+        assertThat(check("web-ttl").path("Status").asString()).isEqualTo("passing");
         assertThat(instance("by-api").path("ServicePort").asInt())
                 .as("service registered through the API")
                 .isEqualTo(3);
@@ -154,7 +154,7 @@ final class ReloadIT {
 
         put("/v1/agent/reload", "");
         await().untilAsserted(() ->
-                assertThat(check("service:job").path("Output").asText()).isEqualTo("exit status 1"));
+                assertThat(check("service:job").path("Output").asString()).isEqualTo("exit status 1"));
     }
 
     /** Runs the commands of {@code systemctl reload registry}. */
@@ -194,7 +194,7 @@ final class ReloadIT {
 
     private JsonNode check(String id) throws Exception {
         for (JsonNode check : agent.getJson("/v1/health/node/n1")) {
-            if (check.path("CheckID").asText().equals(id)) {
+            if (check.path("CheckID").asString().equals(id)) {
                 return check;
             }
         }

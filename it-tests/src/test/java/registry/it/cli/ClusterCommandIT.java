@@ -7,10 +7,6 @@ import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_MILLIS;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import com.networknt.schema.InputFormat;
 import com.networknt.schema.SchemaRegistry;
 import com.networknt.schema.SpecificationVersion;
@@ -46,6 +42,10 @@ import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Ports;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.dataformat.yaml.YAMLMapper;
 
 /**
  * Tests the protocol, the security and the cleanup of {@code registry test-cluster}. The tests of the module
@@ -87,11 +87,11 @@ final class ClusterCommandIT {
         }
 
         URI uri(String pointer) {
-            return URI.create(startupLine.at(pointer).asText());
+            return URI.create(startupLine.at(pointer).asString());
         }
 
         Response send(String route, String body) throws Exception {
-            return send(route, body, "Bearer " + startupLine.path("secret").asText());
+            return send(route, body, "Bearer " + startupLine.path("secret").asString());
         }
 
         Response send(String route, String body, String authorization) throws Exception {
@@ -164,7 +164,7 @@ final class ClusterCommandIT {
             if (isCommand) {
                 commands.add(path.getKey().substring("/v1/".length()));
                 String body =
-                        path.getValue().at("/post/requestBody/$ref").asText().substring(1);
+                        path.getValue().at("/post/requestBody/$ref").asString().substring(1);
                 JsonNode fields = spec.at(body + "/content/application~1json/schema/properties");
                 assertThat(error(shared.send(route, "{\"x\": 1}"), 400))
                         .endsWith("expected "
@@ -217,7 +217,7 @@ final class ClusterCommandIT {
 
     private static String error(Response response, int status) throws IOException {
         assertThat(response.status()).as(response.text()).isEqualTo(status);
-        return JSON.readTree(response.body()).path("error").asText();
+        return JSON.readTree(response.body()).path("error").asString();
     }
 
     /** Gives an ordinary agent everything that an agent of a test cluster gets, except its parent. */

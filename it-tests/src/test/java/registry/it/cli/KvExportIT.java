@@ -4,8 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
@@ -18,6 +16,8 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.common.acl.Authorizer;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** Tests that an export is either complete or fails, and that an import restores it. */
 class KvExportIT {
@@ -90,6 +90,6 @@ class KvExportIT {
     }
 
     private static List<String> keys(Launcher.Result export) throws Exception {
-        return JSON.readTree(export.out()).findValuesAsText("key");
+        return JSON.readTree(export.out()).findValuesAsString("key");
     }
 }

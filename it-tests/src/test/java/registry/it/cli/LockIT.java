@@ -106,7 +106,7 @@ final class LockIT {
         var response = agent.get("/v1/kv/" + prefix + "/.lock");
         return response.status() == 404
                 ? ""
-                : Json.tree(response.body()).path(0).path("Session").asText();
+                : Json.tree(response.body()).path(0).path("Session").asString();
     }
 
     @Test
@@ -142,7 +142,7 @@ final class LockIT {
         awaitExit(lock("-n=2", "li/crash", "kill -9 $PPID"));
         String session = Json.tree(agent.get("/v1/kv/li/crash/?recurse").body())
                 .findValue("Session")
-                .asText();
+                .asString();
 
         agent.send("PUT", "/v1/session/destroy/" + session, "");
 

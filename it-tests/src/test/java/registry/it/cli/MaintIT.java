@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,6 +32,7 @@ import registry.it.fixture.Cluster;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests {@code registry maint} with {@code -wait} and {@code -min-passing}. Each test starts with a passing instance
@@ -103,7 +103,7 @@ final class MaintIT {
                 .start();
         server = cluster.node("s1");
         client = cluster.node("c1");
-        token = createToken(WRITE_SERVICE + READ_NODES).path("SecretID").asText();
+        token = createToken(WRITE_SERVICE + READ_NODES).path("SecretID").asString();
     }
 
     @AfterAll
@@ -129,7 +129,7 @@ final class MaintIT {
             setAgentToken(node, "");
             node.put("/v1/agent/maintenance?enable=false", "");
             for (JsonNode service : node.getJson("/v1/agent/services")) {
-                node.put("/v1/agent/service/deregister/" + service.path("ID").asText(), "");
+                node.put("/v1/agent/service/deregister/" + service.path("ID").asString(), "");
             }
         }
         await().until(() -> server.getJson("/v1/catalog/service/web").isEmpty());
@@ -156,7 +156,7 @@ final class MaintIT {
     void disableDoesNotMistakeAnotherNodesInstanceForOneWithoutChecks() throws Exception {
         String otherNodeOnly = createToken(WRITE_SERVICE + "node \"s1\" { policy = \"read\" }")
                 .path("SecretID")
-                .asText();
+                .asString();
         client.put("/v1/agent/check/deregister/service:web", "");
         setMaintenance(client, "web", "deploy");
 
@@ -277,8 +277,8 @@ final class MaintIT {
     void namesMissingPermissionOrInstance() throws Exception {
         String reader = createToken(WRITE_SERVICE.replace("write", "read") + READ_NODES)
                 .path("SecretID")
-                .asText();
-        String withoutNodes = createToken(WRITE_SERVICE).path("SecretID").asText();
+                .asString();
+        String withoutNodes = createToken(WRITE_SERVICE).path("SecretID").asString();
 
         maint(client, ENABLE + WAIT, "", _ -> {}).failsWithoutWrite("403");
         maint(client, ENABLE + WAIT, reader, _ -> {}).fails("service:write", "no change to undo");
@@ -431,11 +431,11 @@ final class MaintIT {
 
     private void revokeServiceToken(Node node, String reason) throws Exception {
         JsonNode revoked = createToken(WRITE_SERVICE);
-        register(node, "web", revoked.path("SecretID").asText());
+        register(node, "web", revoked.path("SecretID").asString());
         if (!reason.isEmpty()) {
             setMaintenance(node, "web", reason);
         }
-        server.send("DELETE", "/v1/acl/token/" + revoked.path("AccessorID").asText(), "");
+        server.send("DELETE", "/v1/acl/token/" + revoked.path("AccessorID").asString(), "");
     }
 
     /** Overrides the agent's token. An empty secret restores the configured one. */
@@ -451,15 +451,15 @@ final class MaintIT {
     private static String reason(Node node, String id) throws Exception {
         return node.getJson("/v1/agent/checks")
                 .at("/_service_maintenance:" + id + "/Notes")
-                .asText();
+                .asString();
     }
 
     /** Returns the passing instances in the catalog, as {@code NODE/ID}. */
     private List<String> passing() throws Exception {
         return server.getJson("/v1/health/service/web?passing&consistent")
                 .valueStream()
-                .map(entry -> entry.at("/Node/Node").asText() + "/"
-                        + entry.at("/Service/ID").asText())
+                .map(entry -> entry.at("/Node/Node").asString() + "/"
+                        + entry.at("/Service/ID").asString())
                 .toList();
     }
 }

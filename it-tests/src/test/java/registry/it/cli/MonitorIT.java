@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.time.Duration;
@@ -15,6 +14,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.SharedAgentExtension;
+import tools.jackson.databind.ObjectMapper;
 
 /** Tests that {@code registry monitor} streams the agent's log. */
 final class MonitorIT {
@@ -106,7 +106,7 @@ final class MonitorIT {
             Process monitor = monitor(agent, "-log-json");
             try (BufferedReader lines = monitor.inputReader(UTF_8)) {
                 var line = new ObjectMapper().readTree(awaitLine(agent, lines, "reloaded"));
-                assertThat(line.path("@level").asText()).isEqualTo("info");
+                assertThat(line.path("@level").asString()).isEqualTo("info");
                 assertThat(agent.log()).doesNotContain("reloaded");
             } finally {
                 monitor.destroyForcibly();

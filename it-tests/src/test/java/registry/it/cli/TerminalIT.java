@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.io.Writer;
 import java.nio.file.Files;
@@ -23,6 +22,7 @@ import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
 import registry.testsupport.Prerequisites;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
 
 /** Runs the CLI in a pseudo-terminal against an agent with default-deny ACLs. */
 final class TerminalIT {

@@ -56,7 +56,7 @@ final class ClientAgentIT {
                         .getJson("/v1/event/list?name=deploy")
                         .get(0)
                         .get("Payload")
-                        .asText())
+                        .asString())
                 .isEqualTo("bm93");
     }
 

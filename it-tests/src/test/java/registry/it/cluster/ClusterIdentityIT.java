@@ -4,8 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -28,6 +26,8 @@ import registry.it.fixture.Cluster;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Verifies that every agent belongs to exactly one cluster, and switches clusters only as documented. Each cluster
@@ -502,7 +502,7 @@ final class ClusterIdentityIT {
                 String session = JSON.readTree(
                                 client.send("PUT", "/v1/session/create", "").body())
                         .get("ID")
-                        .asText();
+                        .asString();
                 client.send("PUT", "/v1/kv/" + client.name() + "?acquire=" + session, "");
             }
             String snapshot = lost.agent().directory().resolve("backup.snap").toString();
@@ -646,7 +646,7 @@ final class ClusterIdentityIT {
     private static boolean tryLock(Node agent) throws Exception {
         Response created = agent.send("PUT", "/v1/session/create", "{\"NodeChecks\": []}");
         assertThat(created.status()).as(created.text()).isEqualTo(200);
-        String session = JSON.readTree(created.body()).get("ID").asText();
+        String session = JSON.readTree(created.body()).get("ID").asString();
         return JSON.readTree(
                         agent.send("PUT", "/v1/kv/lock?acquire=" + session, "").body())
                 .asBoolean();
@@ -656,7 +656,7 @@ final class ClusterIdentityIT {
         return JSON.readTree(agent.get("/v1/agent/members").body())
                 .valueStream()
                 .filter(member -> member.get("Status").asInt() == 1)
-                .map(member -> member.get("Name").asText())
+                .map(member -> member.get("Name").asString())
                 .toList();
     }
 

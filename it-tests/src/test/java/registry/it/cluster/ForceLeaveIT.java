@@ -80,15 +80,15 @@ final class ForceLeaveIT {
     private static void awaitHealth(Node observer, String node, String status) {
         await().ignoreExceptions()
                 .until(() -> observer.getJson("/v1/health/node/" + node)
-                        .findValuesAsText("Status")
+                        .findValuesAsString("Status")
                         .equals(List.of(status)));
     }
 
     private static List<String> raftPeers(Node observer) throws IOException, InterruptedException {
-        return observer.getJson("/v1/operator/raft/configuration").findValuesAsText("Node");
+        return observer.getJson("/v1/operator/raft/configuration").findValuesAsString("Node");
     }
 
     private static List<String> catalogNodes(Node observer) throws IOException, InterruptedException {
-        return observer.getJson("/v1/catalog/nodes").findValuesAsText("Node");
+        return observer.getJson("/v1/catalog/nodes").findValuesAsString("Node");
     }
 }

@@ -4,8 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -27,6 +25,8 @@ import registry.it.fixture.MembershipObservations;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Tests membership and failure detection with encrypted gossip, as seen by every node and in the catalog.
@@ -126,8 +126,8 @@ final class GossipIT {
         var checks = new HashMap<String, JsonNode>();
         var response = observer.get("/v1/health/state/any?stale");
         for (JsonNode check : JSON.readTree(response.body())) {
-            if (check.path("CheckID").asText().equals("serfHealth")) {
-                checks.put(check.path("Node").asText(), check);
+            if (check.path("CheckID").asString().equals("serfHealth")) {
+                checks.put(check.path("Node").asString(), check);
             }
         }
         return checks;
@@ -136,7 +136,7 @@ final class GossipIT {
     private static void awaitHealth(Node observer, Node subject, String status) {
         await().ignoreExceptionsInstanceOf(IOException.class).untilAsserted(() -> {
             JsonNode check = serfHealthChecks(observer).get(subject.name());
-            assertThat(check == null ? "none" : check.path("Status").asText())
+            assertThat(check == null ? "none" : check.path("Status").asString())
                     .as("%s, seen by %s", subject, observer)
                     .isEqualTo(status);
         });
@@ -194,7 +194,7 @@ final class GossipIT {
 
     private static String createSession(Node node) throws Exception {
         var response = node.send("PUT", "/v1/session/create", "");
-        return JSON.readTree(response.body()).path("ID").asText();
+        return JSON.readTree(response.body()).path("ID").asString();
     }
 
     /**
@@ -301,7 +301,7 @@ final class GossipIT {
         LockSupport.parkNanos(Duration.ofSeconds(2).toNanos());
         assertThat(serfHealthChecks(leader)).hasSize(5);
         assertThat(serfHealthChecks(leader).values())
-                .allMatch(check -> check.path("Status").asText().equals("passing"));
+                .allMatch(check -> check.path("Status").asString().equals("passing"));
 
         assertThat(witness.cli("force-leave", "c1").exit()).isZero();
         MembershipObservations.awaitStatus(majority, "c1", MembershipObservations.LEFT, System.nanoTime());

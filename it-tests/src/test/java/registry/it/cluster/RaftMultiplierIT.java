@@ -3,7 +3,6 @@ package registry.it.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.Assumptions;
@@ -15,6 +14,7 @@ import registry.api.json.Json;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
+import tools.jackson.databind.JsonNode;
 
 /** Tests the timers that depend on {@code raft_multiplier}. It needs an idle host. */
 @Tag("soak")
@@ -45,7 +45,7 @@ final class RaftMultiplierIT {
             cluster.isolate(leader);
             await().pollInterval(Duration.ofMillis(10)).until(() -> {
                 String known =
-                        Json.tree(follower.get("/v1/status/leader").body()).asText();
+                        Json.tree(follower.get("/v1/status/leader").body()).asString();
                 return !known.isEmpty() && !known.startsWith(leader.address() + ":");
             });
             await().pollDelay(Duration.ofSeconds(1)).until(() -> true);

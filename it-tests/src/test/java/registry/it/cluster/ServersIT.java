@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,6 +24,8 @@ import registry.it.fixture.Cluster;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Tests changes to the Raft configuration with three initial servers and two that join later. Each test starts and ends
@@ -155,7 +156,7 @@ final class ServersIT {
 
     /** Makes the server the leader, and returns its term. */
     private static long transferLeadership(Node target) throws Exception {
-        String id = target.getJson("/v1/agent/self").at("/Config/NodeID").asText();
+        String id = target.getJson("/v1/agent/self").at("/Config/NodeID").asString();
         await().untilAsserted(() -> {
             target.cli("operator", "raft", "transfer-leader", "-id=" + id);
             assertThat(cluster.leader()).contains(target);
@@ -166,8 +167,8 @@ final class ServersIT {
     private static List<Long> electionTerms(Node node) throws Exception {
         return node.getJson("/v1/health/history?elections&check=_leader_election")
                 .valueStream()
-                .filter(change -> change.path("CheckID").asText().equals("_leader_election"))
-                .map(change -> Long.valueOf(change.path("Output").asText().replace("term ", "")))
+                .filter(change -> change.path("CheckID").asString().equals("_leader_election"))
+                .map(change -> Long.valueOf(change.path("Output").asString().replace("term ", "")))
                 .toList();
     }
 
@@ -219,9 +220,9 @@ final class ServersIT {
     private static Set<String> voters(Node node) {
         try {
             var voters = new TreeSet<String>();
-            JSON.readTree(getBody(node, "/v1/status/peers")).forEach(peer -> voters.add(peer.asText()));
+            JSON.readTree(getBody(node, "/v1/status/peers")).forEach(peer -> voters.add(peer.asString()));
             return voters;
-        } catch (IOException e) {
+        } catch (JacksonException e) {
             return Set.of();
         }
     }
@@ -240,13 +241,9 @@ final class ServersIT {
     }
 
     private static String stat(Node node, String name) {
-        try {
-            return JSON.readTree(getBody(node, "/v1/agent/self"))
-                    .at("/Stats/raft/" + name)
-                    .asText();
-        } catch (IOException e) {
-            throw new AssertionError(e);
-        }
+        return JSON.readTree(getBody(node, "/v1/agent/self"))
+                .at("/Stats/raft/" + name)
+                .asString();
     }
 
     private static String nodeJsonField(Node node) {

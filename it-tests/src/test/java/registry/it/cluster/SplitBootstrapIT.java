@@ -113,6 +113,6 @@ final class SplitBootstrapIT {
     }
 
     private static String raftStat(Node server, String name) throws Exception {
-        return server.getJson("/v1/agent/self").at("/Stats/raft/" + name).asText();
+        return server.getJson("/v1/agent/self").at("/Stats/raft/" + name).asString();
     }
 }

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.within;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -18,6 +17,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
+import tools.jackson.databind.JsonNode;
 
 /** Tests a cluster whose {@code gossip_lan} tolerates a pause of 35 seconds. */
 @Tag("soak")
@@ -81,7 +81,7 @@ final class ToleratedPauseIT {
     }
 
     private static List<String> eventNames(Node node) throws Exception {
-        return node.getJson("/v1/event/list").findValuesAsText("Name");
+        return node.getJson("/v1/event/list").findValuesAsString("Name");
     }
 
     private void assertSurviveFreeze(List<Node> frozen, Node observer) throws Exception {
@@ -120,17 +120,17 @@ final class ToleratedPauseIT {
         assertThat(Duration.between(diedAt, Instant.now()).toSeconds()).isBetween(35L, 50L);
         assertThat(heldLocks(leader)).isEqualTo(2);
         assertThat(leader.getJson("/v1/health/summary").path("Problems"))
-                .filteredOn(problem -> problem.path("Kind").asText().equals("node_unreachable"))
+                .filteredOn(problem -> problem.path("Kind").asString().equals("node_unreachable"))
                 .isNotEmpty()
                 .allSatisfy(problem -> assertThat(
-                                Instant.parse(problem.path("Since").asText()))
+                                Instant.parse(problem.path("Since").asString()))
                         .isCloseTo(diedAt, within(10, SECONDS)));
     }
 
     private static void registerAndLock(Node node) throws Exception {
         node.put("/v1/agent/service/register", "{\"Name\": \"db\"}");
         await().ignoreExceptions().until(() -> passingNodes(node).contains(node.name()));
-        String session = node.putJson("/v1/session/create", "{}").path("ID").asText();
+        String session = node.putJson("/v1/session/create", "{}").path("ID").asString();
         node.put("/v1/kv/lock/" + node.name() + "?acquire=" + session, "");
     }
 
@@ -141,7 +141,7 @@ final class ToleratedPauseIT {
     private static List<String> passingNodes(Node observer) throws Exception {
         return observer.getJson("/v1/health/service/db?passing")
                 .valueStream()
-                .map(instance -> instance.at("/Node/Node").asText())
+                .map(instance -> instance.at("/Node/Node").asString())
                 .toList();
     }
 
@@ -154,7 +154,7 @@ final class ToleratedPauseIT {
                 .path("Servers")
                 .valueStream()
                 .filter(server -> server.path("Voter").asBoolean())
-                .map(server -> server.path("Node").asText())
+                .map(server -> server.path("Node").asString())
                 .toList();
     }
 }

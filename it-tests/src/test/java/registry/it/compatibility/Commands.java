@@ -1,7 +1,5 @@
 package registry.it.compatibility;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.BufferedReader;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -12,6 +10,8 @@ import java.lang.reflect.Method;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Runs {@code registry} commands sequentially in one JVM that has the packaged classes on its class path. Each input
@@ -36,7 +36,7 @@ final class Commands {
             var out = new ByteArrayOutputStream();
             var err = new ByteArrayOutputStream();
             Object streams = terminal.newInstance(
-                    new ByteArrayInputStream(command.get(2).asText().getBytes(StandardCharsets.UTF_8)),
+                    new ByteArrayInputStream(command.get(2).asString().getBytes(StandardCharsets.UTF_8)),
                     new PrintStream(out, true, StandardCharsets.UTF_8),
                     new PrintStream(err, true, StandardCharsets.UTF_8),
                     json.convertValue(command.get(1), Map.class),

@@ -2,8 +2,6 @@ package registry.it.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -31,6 +29,8 @@ import registry.it.fixture.Certificates;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Ports;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Replays several hundred calls that were recorded from Consul 1.9.8, and compares the registry's responses with
@@ -337,12 +337,12 @@ final class ConformanceIT {
         for (String line : lines.lines().filter(each -> each.startsWith("{")).toList()) {
             JsonNode call = JSON.readTree(line);
             var differences = new ArrayList<String>();
-            call.get("differences").forEach(difference -> differences.add(difference.asText()));
+            call.get("differences").forEach(difference -> differences.add(difference.asString()));
             differences.removeIf(difference -> ADDED_FIELDS.matcher(difference).find());
             calls.add(new Call(
-                    call.get("group").asText(),
+                    call.get("group").asString(),
                     call.get("number").asInt(),
-                    call.get("title").asText(),
+                    call.get("title").asString(),
                     List.copyOf(differences)));
         }
         return calls;

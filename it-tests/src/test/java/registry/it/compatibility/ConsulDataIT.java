@@ -3,8 +3,6 @@ package registry.it.compatibility;
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -25,6 +23,8 @@ import registry.common.client.RegistryClient.Response;
 import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Tests importing snapshots and data directories that were written by Consul, and exporting a snapshot in Consul's
@@ -113,7 +113,7 @@ final class ConsulDataIT {
                     .containsOnly(0);
             assertThat(List.of(west, east))
                     .extracting(agent ->
-                            Set.copyOf(agent.getJson("/v1/catalog/nodes").findValuesAsText("Datacenter")))
+                            Set.copyOf(agent.getJson("/v1/catalog/nodes").findValuesAsString("Datacenter")))
                     .containsExactly(Set.of("west"), Set.of("east"));
         }
     }

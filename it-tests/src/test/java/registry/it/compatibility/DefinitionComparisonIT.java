@@ -2,7 +2,6 @@ package registry.it.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -11,6 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Gives registry and a real Consul the same {@link DefinitionFiles}, and compares their services and checks after the

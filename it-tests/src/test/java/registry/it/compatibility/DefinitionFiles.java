@@ -2,10 +2,6 @@ package registry.it.compatibility;
 
 import static java.util.stream.Collectors.joining;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,6 +12,10 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.function.Supplier;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A generated configuration directory for {@link DefinitionComparisonIT}. It uses few IDs, so that they repeat within
@@ -114,7 +114,9 @@ final class DefinitionFiles {
             check.put("service_id", "web")
                     .put(
                             "id",
-                            "web-" + check.path("id").asText(check.path("name").asText()));
+                            "web-"
+                                    + check.path("id")
+                                            .asString(check.path("name").asString()));
             sometimes(() -> check.put("id", checkIdOf("web")));
         }
         return check;

@@ -2,10 +2,10 @@ package registry.it.compatibility;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import registry.it.fixture.AgentProcess;
+import tools.jackson.databind.JsonNode;
 
 /** Tests that an agent reports absent and disabled features in the form that Consul does. */
 final class PlaceholdersIT {
@@ -18,10 +18,10 @@ final class PlaceholdersIT {
                 .start()) {
             JsonNode self = agent.getJson("/v1/agent/self");
             assertThat(self.at("/DebugConfig/DNSAddrs")).hasToString("[]");
-            assertThat(self.at("/Stats/raft/last_contact").asText()).isEqualTo("0");
-            assertThat(agent.getJson("/v1/agent/members?wan=1").findValuesAsText("Port"))
+            assertThat(self.at("/Stats/raft/last_contact").asString()).isEqualTo("0");
+            assertThat(agent.getJson("/v1/agent/members?wan=1").findValuesAsString("Port"))
                     .containsExactly("0");
-            assertThat(agent.getJson("/v1/acl/replication").path("LastError").asText())
+            assertThat(agent.getJson("/v1/acl/replication").path("LastError").asString())
                     .isEqualTo("0001-01-01T00:00:00Z");
 
             assertBlocks(agent, "config/service-defaults", 200, "[]");

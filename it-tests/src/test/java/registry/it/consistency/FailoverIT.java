@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -19,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import registry.common.client.RegistryClient.Response;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Kills the leader, freezes it, and partitions it from one client agent. Meanwhile, the client agents send requests
@@ -250,15 +250,15 @@ final class FailoverIT {
             JsonNode autopilot = client.getJson("/v1/operator/autopilot/state");
             String leader = autopilot
                     .path("Servers")
-                    .path(autopilot.path("Leader").asText())
+                    .path(autopilot.path("Leader").asString())
                     .path("Name")
-                    .asText();
+                    .asString();
             assertThat(autopilot.path("Servers"))
-                    .filteredOn(server -> server.path("LastContact").asText().equals("-1ns"))
-                    .extracting(server -> server.path("Name").asText())
+                    .filteredOn(server -> server.path("LastContact").asString().equals("-1ns"))
+                    .extracting(server -> server.path("Name").asString())
                     .containsExactly(killedLeader.name());
             String history = "/v1/health/history?check=_leader_election";
-            assertThat(client.getJson(history + "&elections").findValuesAsText("Node"))
+            assertThat(client.getJson(history + "&elections").findValuesAsString("Node"))
                     .filteredOn(node -> !node.isEmpty())
                     .startsWith(leader);
             assertThat(client.getJson(history)).isEmpty();

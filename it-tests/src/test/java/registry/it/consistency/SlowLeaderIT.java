@@ -40,7 +40,7 @@ final class SlowLeaderIT {
         withSlowLeader(Duration.ofMillis(300), (cluster, leader) -> {
             String session = leader.putJson("/v1/session/create", "{\"TTL\":\"1m\"}")
                     .path("ID")
-                    .asText();
+                    .asString();
             for (Node node : cluster.nodes()) {
                 assertThat(node.put("/v1/session/renew/" + session, "")).contains(session);
                 assertThat(node.get("/v1/kv/key?raw&consistent").text()).isEqualTo("value");

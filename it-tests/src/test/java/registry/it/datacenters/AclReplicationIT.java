@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,6 +19,7 @@ import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.FakeWallClock;
 import registry.it.fixture.Launcher;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests ACL replication to a secondary datacenter while the primary datacenter fails, is rebuilt, is restored or is
@@ -201,13 +201,13 @@ final class AclReplicationIT {
     }
 
     private static void revoke(AgentProcess primary, AgentProcess secondary, JsonNode token) throws Exception {
-        String path = "/v1/acl/token/" + token.path("AccessorID").asText();
+        String path = "/v1/acl/token/" + token.path("AccessorID").asString();
         assertThat(primary.sendAs(ROOT, "DELETE", path, "").text()).isEqualTo("true");
         awaitStatus(secondary, token, 403);
     }
 
     private static void awaitStatus(AgentProcess agent, JsonNode token, int expected) {
-        String secret = token.path("SecretID").asText();
+        String secret = token.path("SecretID").asString();
         await().ignoreExceptions()
                 .until(
                         () -> agent.sendAs(secret, "GET", "/v1/acl/token/self", "")

@@ -221,7 +221,7 @@ final class DatacentersIT {
             browser.awaitText("main", "page");
             try (Browser tab = browser.newTab()) {
                 tab.open(browser.value("document.querySelector('[aria-current]').href")
-                        .asText());
+                        .asString());
                 tab.awaitText("main", "page");
             }
         }

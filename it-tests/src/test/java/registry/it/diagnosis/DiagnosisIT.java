@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -30,6 +29,7 @@ import registry.it.fixture.Launcher;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
 import registry.it.fixture.Soak;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Injects faults while clients send requests through HAProxy, and compares the diagnosis with what the clients
@@ -112,7 +112,7 @@ final class DiagnosisIT {
     private void checkRoutineWorkIsSilent() throws Exception {
         for (Application instance : site.web) {
             instance.setMaintenance(true);
-            within(TIMEOUT).until(() -> summary().path("State").asText().equals("maintenance"));
+            within(TIMEOUT).until(() -> summary().path("State").asString().equals("maintenance"));
             instance.kill();
             within(TIMEOUT).until(() -> get("/v1/health/state/critical").size() == 2);
             // HAProxy's report can lag for a few seconds, which the delays of a real watch cover.
@@ -137,7 +137,7 @@ final class DiagnosisIT {
     private List<String> dueNotifications() {
         Launcher.Result watch = site.observer().cli("watch", "-type=health");
         assertThat(watch.exit()).as(watch.all()).isZero();
-        return Json.tree(watch.out().getBytes(UTF_8)).findValuesAsText("To");
+        return Json.tree(watch.out().getBytes(UTF_8)).findValuesAsString("To");
     }
 
     /** Draws the faults of a round. Every fault is drawn once before any is repeated. */
@@ -160,7 +160,7 @@ final class DiagnosisIT {
             for (Client client : site.clients) {
                 assertThat(stateOf(client.service).path("Backends")).isNotEmpty();
             }
-            assertThat(summary().path("State").asText()).as("%s", summary()).isEqualTo("healthy");
+            assertThat(summary().path("State").asString()).as("%s", summary()).isEqualTo("healthy");
         });
     }
 
@@ -168,7 +168,7 @@ final class DiagnosisIT {
         try {
             String lastChangeId = get("/v1/health/history?states&elections&limit=1")
                     .at("/0/ID")
-                    .asText();
+                    .asString();
             Instant start = Instant.now();
             List<Fault.Cause> causes = new ArrayList<>();
             for (Fault fault : faults) {
@@ -231,15 +231,15 @@ final class DiagnosisIT {
     }
 
     private void assertExplains(JsonNode summary, Round round, String service) {
-        assertThat(summary.path("State").asText())
+        assertThat(summary.path("State").asString())
                 .as("state while %s fails: %s", service, summary)
                 .isNotEqualTo("healthy");
         Predicate<JsonNode> isCause = round.hasLostQuorum()
-                ? problem -> problem.path("Kind").asText().equals("no_leader")
+                ? problem -> problem.path("Kind").asString().equals("no_leader")
                 : problem -> round.causes().stream().anyMatch(cause -> cause.isNamedBy(problem))
                         && problem.path("Services")
                                 .valueStream()
-                                .anyMatch(each -> each.asText().equals(service));
+                                .anyMatch(each -> each.asString().equals(service));
         List<JsonNode> explanations =
                 summary.path("Problems").valueStream().filter(isCause).toList();
         assertThat(explanations)
@@ -249,7 +249,7 @@ final class DiagnosisIT {
         assertThat(explanations)
                 .as("start time, given %s", round)
                 .anySatisfy(problem -> assertThat(
-                                Instant.parse(problem.path("Since").asText(Instant.EPOCH.toString())))
+                                Instant.parse(problem.path("Since").asString(Instant.EPOCH.toString())))
                         .isBetween(round.start().minus(tolerance), round.end().plus(tolerance)));
     }
 
@@ -258,16 +258,16 @@ final class DiagnosisIT {
         JsonNode summary = summary();
         List<String> titles = summary.path("Problems")
                 .valueStream()
-                .map(problem -> problem.path("Title").asText())
+                .map(problem -> problem.path("Title").asString())
                 .toList();
         Launcher.Result status = observer.cli("status");
-        assertThat(status.out()).contains(summary.path("Message").asText());
+        assertThat(status.out()).contains(summary.path("Message").asString());
         titles.forEach(title -> assertThat(status.out()).contains(title));
         assertThat(status.exit()).as(status.all()).isEqualTo(exitCode(summary));
         for (Client client : site.clients) {
             JsonNode state = stateOf(client.service);
             Launcher.Result why = observer.cli("why", client.service);
-            assertThat(why.out()).contains(state.path("Title").asText());
+            assertThat(why.out()).contains(state.path("Title").asString());
             assertThat(why.exit())
                     .as(why.all())
                     .isEqualTo(exitCode(summary.path("Leader").asBoolean() ? state : summary));
@@ -281,7 +281,7 @@ final class DiagnosisIT {
             assertThat(browser.texts("h1"))
                     .singleElement()
                     .asString()
-                    .contains(summary.path("Message").asText());
+                    .contains(summary.path("Message").asString());
             assertThat(browser.texts(".problem h3")).isEqualTo(titles);
             // An open page would keep polling while the next faults are injected.
             browser.open("about:blank");
@@ -289,7 +289,7 @@ final class DiagnosisIT {
     }
 
     private static int exitCode(JsonNode entry) {
-        return switch (entry.path("State").asText()) {
+        return switch (entry.path("State").asString()) {
             case "healthy" -> 0;
             case "down" -> 2;
             default -> 1;
@@ -317,15 +317,15 @@ final class DiagnosisIT {
     }
 
     private static boolean isAftereffect(JsonNode problem) {
-        return problem.path("Kind").asText().equals("repeated_elections")
-                || problem.path("State").asText().equals("flapping")
+        return problem.path("Kind").asString().equals("repeated_elections")
+                || problem.path("State").asString().equals("flapping")
                 || problem.at("/Causes/0/Changes").asInt() > 0;
     }
 
     private void assertHistory(Round round, String service, List<String> failing) {
         List<JsonNode> states = statesDuring(round, service);
         if (!states.isEmpty()) {
-            assertThat(states.getFirst().path("To").asText())
+            assertThat(states.getFirst().path("To").asString())
                     .as("latest of %s", states)
                     .isEqualTo("healthy");
         }
@@ -336,7 +336,7 @@ final class DiagnosisIT {
             assertThat(states)
                     .as("states of %s during %s", service, round)
                     .anyMatch(change -> Set.of("down", "degraded")
-                            .contains(change.path("To").asText()));
+                            .contains(change.path("To").asString()));
         }
     }
 
@@ -348,7 +348,7 @@ final class DiagnosisIT {
     private List<JsonNode> changesDuring(Round round, String query) {
         return get("/v1/health/history?" + query)
                 .valueStream()
-                .filter(change -> change.path("ID").asText().compareTo(round.lastChangeId()) > 0)
+                .filter(change -> change.path("ID").asString().compareTo(round.lastChangeId()) > 0)
                 .toList();
     }
 
@@ -356,7 +356,7 @@ final class DiagnosisIT {
         return get("/v1/health/summary?service=" + service)
                 .path("ServiceStates")
                 .valueStream()
-                .filter(each -> each.path("Name").asText().equals(service))
+                .filter(each -> each.path("Name").asString().equals(service))
                 .findFirst()
                 .orElseThrow(() -> new AssertionError("no state for " + service));
     }

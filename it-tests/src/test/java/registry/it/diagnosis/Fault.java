@@ -1,12 +1,12 @@
 package registry.it.diagnosis;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import registry.it.fixture.Node;
+import tools.jackson.databind.JsonNode;
 
 /** The faults of {@link DiagnosisIT}. */
 enum Fault {
@@ -47,8 +47,8 @@ enum Fault {
         }
 
         boolean isNamedBy(JsonNode problem) {
-            return problem.path("Name").asText().equals(name)
-                    && kinds.contains(problem.path("Kind").asText());
+            return problem.path("Name").asString().equals(name)
+                    && kinds.contains(problem.path("Kind").asString());
         }
     }
 

@@ -3,13 +3,13 @@ package registry.it.diagnosis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import registry.common.acl.Authorizer;
 import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests agents and services that lack a token. {@code registry status} and {@code registry why} must report a denial
@@ -86,11 +86,11 @@ final class MissingTokenIT {
     /** Returns the token's accessor ID. */
     private static String registerWithNewToken(AgentProcess agent) throws Exception {
         JsonNode token = agent.putJson("/v1/acl/token", "{\"ServiceIdentities\": [{\"ServiceName\": \"web\"}]}");
-        String secret = token.path("SecretID").asText();
+        String secret = token.path("SecretID").asString();
         var response =
                 agent.sendAs(secret, "PUT", "/v1/agent/service/register", "{\"ID\": \"Blue\", \"Name\": \"web\"}");
         assertThat(response.isOk()).isTrue();
-        return token.path("AccessorID").asText();
+        return token.path("AccessorID").asString();
     }
 
     private static String awaitStatus(AgentProcess agent, String problem) {

@@ -4,8 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
@@ -32,6 +30,8 @@ import registry.it.fixture.Launcher;
 import registry.it.fixture.Ports;
 import registry.testsupport.Prerequisites;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Runs the examples of the notifications guide on two servers with ACLs. Only their URLs and tokens are replaced. The
@@ -197,7 +197,7 @@ final class NotificationsIT {
     /** Accepts a message under the same conditions as Slack: JSON with a nonempty text field. */
     private void receive(HttpExchange exchange) throws IOException {
         try (exchange) {
-            String text = JSON.readTree(exchange.getRequestBody()).path("text").asText();
+            String text = JSON.readTree(exchange.getRequestBody()).path("text").asString();
             boolean isValid = exchange.getRequestMethod().equals("POST")
                     && "application/json".equals(exchange.getRequestHeaders().getFirst("Content-Type"))
                     && !text.isEmpty();
@@ -223,7 +223,7 @@ final class NotificationsIT {
         try (var ntfy = new RegistryClient(URI.create(ntfyUrl), null)) {
             String lines = ntfy.get("/SECRET-TOPIC/json?poll=1", WAIT_TIMEOUT).text();
             return JSON.readerFor(JsonNode.class).<JsonNode>readValues(lines).readAll().stream()
-                    .map(event -> event.path("message").asText())
+                    .map(event -> event.path("message").asString())
                     .toList();
         }
     }

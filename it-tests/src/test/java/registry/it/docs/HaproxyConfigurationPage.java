@@ -2,15 +2,15 @@ package registry.it.docs;
 
 import static registry.it.docs.Markdown.code;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Generates the reference page for the configuration keys of {@code registry-haproxy} from its JSON Schema. */
 final class HaproxyConfigurationPage {
@@ -44,15 +44,15 @@ final class HaproxyConfigurationPage {
         var properties = new ArrayList<>(List.of("**Type:** " + type(declaration)));
         JsonNode defaultValue = schema.path("default");
         if (defaultValue.isValueNode() || !defaultValue.isEmpty()) {
-            properties.add(
-                    "**Default:** " + code(defaultValue.isTextual() ? defaultValue.asText() : defaultValue.toString()));
+            properties.add("**Default:** "
+                    + code(defaultValue.isString() ? defaultValue.asString() : defaultValue.toString()));
         }
         if (required) {
             properties.add("*Required*");
         }
         page.heading(path.contains(".") ? 3 : 2, code(path))
                 .paragraph(String.join(" · ", properties))
-                .paragraph(schema.required("description").asText());
+                .paragraph(schema.required("description").asString());
         describeChildren(path, schema);
     }
 
@@ -63,7 +63,7 @@ final class HaproxyConfigurationPage {
             if (key.getValue().isObject()) {
                 boolean required = schema.path("required")
                         .valueStream()
-                        .anyMatch(name -> name.asText().equals(key.getKey()));
+                        .anyMatch(name -> name.asString().equals(key.getKey()));
                 describe(path + "." + key.getKey(), key.getValue(), required);
             }
         }
@@ -89,17 +89,17 @@ final class HaproxyConfigurationPage {
         if (schema.has("enum")) {
             return schema.get("enum")
                     .valueStream()
-                    .map(value -> code(value.asText()))
+                    .map(value -> code(value.asString()))
                     .collect(Collectors.joining(" or "));
         }
         if (schema.has("minDuration")) {
-            String minimum = schema.get("minDuration").asText();
+            String minimum = schema.get("minDuration").asString();
             return minimum.equals("0s") ? "duration" : "duration, at least " + minimum;
         }
         if (schema.has("minimum")) {
             return "integer, %s to %s".formatted(schema.get("minimum"), schema.get("maximum"));
         }
-        String type = schema.path("format").asText(schema.required("type").asText());
+        String type = schema.path("format").asString(schema.required("type").asString());
         return switch (type) {
             case "array" -> "list of " + type(schema.get("items")) + "s";
             case "object" -> "mapping";
@@ -115,8 +115,8 @@ final class HaproxyConfigurationPage {
         if (!schema.has("$ref")) {
             return schema;
         }
-        ObjectNode merged =
-                root.requiredAt(schema.get("$ref").asText().substring(1)).deepCopy();
+        ObjectNode merged = (ObjectNode)
+                root.requiredAt(schema.get("$ref").asString().substring(1)).deepCopy();
         merged.setAll((ObjectNode) schema);
         return merged;
     }

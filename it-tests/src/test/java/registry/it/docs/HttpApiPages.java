@@ -3,7 +3,6 @@ package registry.it.docs;
 import static registry.it.docs.Markdown.anchor;
 import static registry.it.docs.Markdown.code;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -12,6 +11,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import registry.it.fixture.OpenApi;
 import registry.it.fixture.OpenApi.Operation;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Generates the HTTP API reference from the OpenAPI document. The reference consists of an index page, one page for
@@ -27,13 +27,13 @@ record HttpApiPages(OpenApi api) {
         var pages = new LinkedHashMap<String, String>();
         Markdown index = indexIntroduction();
         for (JsonNode tag : api.root().get("tags")) {
-            String file = "http-api/" + tag.get("name").asText() + ".md";
-            String title = tag.required("x-displayName").asText();
+            String file = "http-api/" + tag.get("name").asString() + ".md";
+            String title = tag.required("x-displayName").asString();
             var page = new Markdown(title + " API", OpenApi.SOURCE).paragraph(description(tag));
             var rows = new ArrayList<List<String>>();
             // Operations with the same summary share one section, which lists all of their methods.
             api.operations().stream()
-                    .filter(operation -> operation.tag().equals(tag.get("name").asText()))
+                    .filter(operation -> operation.tag().equals(tag.get("name").asString()))
                     .collect(Collectors.groupingBy(Operation::summary, LinkedHashMap::new, Collectors.toList()))
                     .forEach((summary, operations) -> {
                         String methods =
@@ -86,7 +86,7 @@ record HttpApiPages(OpenApi api) {
         var rows = new ArrayList<List<String>>();
         var common = new ArrayList<String>();
         for (JsonNode parameter : operation.parameters()) {
-            String name = parameter.get("name").asText();
+            String name = parameter.get("name").asString();
             if (COMMON_PARAMETERS.contains(name) && parameter.equals(api.root().at("/components/parameters/" + name))) {
                 common.add(code(name));
             } else {
@@ -122,9 +122,10 @@ record HttpApiPages(OpenApi api) {
         JsonNode defaultValue = parameter.at("/schema/default");
         String text = description(parameter);
         if (!defaultValue.isMissingNode()) {
-            text += " Defaults to " + code(defaultValue.asText()) + ".";
+            text += " Defaults to " + code(defaultValue.asString()) + ".";
         }
-        return List.of(code(parameter.get("name").asText()), parameter.get("in").asText(), text);
+        return List.of(
+                code(parameter.get("name").asString()), parameter.get("in").asString(), text);
     }
 
     private static String bodyType(JsonNode message) {
@@ -173,7 +174,7 @@ record HttpApiPages(OpenApi api) {
             String name = (path.isEmpty() ? "" : path + ".") + field.getKey();
             boolean required = schema.path("required")
                     .valueStream()
-                    .anyMatch(each -> each.asText().equals(field.getKey()));
+                    .anyMatch(each -> each.asString().equals(field.getKey()));
             rows.add(List.of(
                     code(name),
                     type(field.getValue()) + (required ? ", required" : ""),
@@ -190,7 +191,7 @@ record HttpApiPages(OpenApi api) {
 
     private static String type(JsonNode schema) {
         if (schema.has("$ref")) {
-            String name = schema.get("$ref").asText().replaceFirst(".*/", "");
+            String name = schema.get("$ref").asString().replaceFirst(".*/", "");
             return "[%s](schemas.md#%s)".formatted(name, anchor(name));
         }
         JsonNode alternatives = schema.has("oneOf") ? schema.get("oneOf") : schema.path("anyOf");
@@ -205,9 +206,11 @@ record HttpApiPages(OpenApi api) {
         }
         JsonNode types = schema.path("type");
         if (types.isArray()) {
-            return types.valueStream().map(type -> type(type.asText(), schema)).collect(Collectors.joining(" or "));
+            return types.valueStream()
+                    .map(type -> type(type.asString(), schema))
+                    .collect(Collectors.joining(" or "));
         }
-        return type(types.asText("any"), schema);
+        return type(types.asString("any"), schema);
     }
 
     private static String type(String name, JsonNode schema) {
@@ -221,6 +224,6 @@ record HttpApiPages(OpenApi api) {
     }
 
     private static String description(JsonNode node) {
-        return node.path("description").asText();
+        return node.path("description").asString();
     }
 }

@@ -2,8 +2,6 @@ package registry.it.docs;
 
 import static registry.it.docs.Markdown.code;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -11,6 +9,8 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Collectors;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.dataformat.yaml.YAMLMapper;
 
 /** Generates the reference of metrics and alerts from the metric tables and the alerting rules. */
 record MetricsPage(Path repository) {
@@ -89,13 +89,14 @@ record MetricsPage(Path repository) {
                 .map(rule -> {
                     // Convert the runbook URL to a relative link, so that DocumentationTest
                     // verifies that its target exists.
-                    String guide =
-                            rule.requiredAt("/annotations/runbook_url").asText().replaceFirst(".*/docs/", "../");
+                    String guide = rule.requiredAt("/annotations/runbook_url")
+                            .asString()
+                            .replaceFirst(".*/docs/", "../");
                     return List.of(
-                            "[%s](%s)".formatted(rule.get("alert").asText(), guide),
-                            rule.requiredAt("/labels/severity").asText(),
-                            rule.required("for").asText(),
-                            rule.requiredAt("/annotations/summary").asText());
+                            "[%s](%s)".formatted(rule.get("alert").asString(), guide),
+                            rule.requiredAt("/labels/severity").asString(),
+                            rule.required("for").asString(),
+                            rule.requiredAt("/annotations/summary").asString());
                 })
                 .toList();
     }

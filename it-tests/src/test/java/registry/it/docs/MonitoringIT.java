@@ -5,9 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLEncoder;
@@ -32,6 +29,9 @@ import registry.it.fixture.Certificates;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Ports;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.dataformat.yaml.YAMLMapper;
 
 /** Tests the shipped alerting rules and Grafana dashboard with a real Prometheus. */
 final class MonitoringIT {
@@ -64,7 +64,7 @@ final class MonitoringIT {
         Launcher.Result result = Launcher.run(List.of("promtool", "test", "rules", copy.toString()), Map.of(), "");
 
         assertThat(result.exit()).as(result.all()).isZero();
-        assertThat(rules().findValuesAsText("alert"))
+        assertThat(rules().findValuesAsString("alert"))
                 .as("each alert needs a case in %s", cases)
                 .allSatisfy(alert -> assertThat(cases).content().contains("alertname=\"" + alert + "\""));
     }
@@ -122,7 +122,7 @@ final class MonitoringIT {
                     });
 
             await().untilAsserted(() -> {
-                for (String condition : rules().findValuesAsText("expr")) {
+                for (String condition : rules().findValuesAsString("expr")) {
                     assertThat(query(prometheus, condition))
                             .as("alert in a healthy cluster: %s", condition)
                             .isEmpty();
@@ -213,12 +213,12 @@ final class MonitoringIT {
                 .replace("$job", "registry")
                 .replace("$haproxy_job", "registry-haproxy");
         JsonNode tree = new ObjectMapper().readTree(dashboard);
-        var queries = new LinkedHashSet<>(tree.findValuesAsText("expr"));
+        var queries = new LinkedHashSet<>(tree.findValuesAsString("expr"));
         assertThat(queries).isNotEmpty();
 
         var expressions = new ArrayList<>(queries);
-        expressions.addAll(tree.findValuesAsText("definition"));
-        expressions.addAll(rules().findValuesAsText("expr"));
+        expressions.addAll(tree.findValuesAsString("definition"));
+        expressions.addAll(rules().findValuesAsString("expr"));
         expressions.forEach(expression ->
                 SELECTOR.matcher(expression).results().map(MatchResult::group).forEach(queries::add));
         return queries;
@@ -231,7 +231,7 @@ final class MonitoringIT {
     private static boolean hasValues(RegistryClient prometheus, String query) throws Exception {
         return query(prometheus, query)
                 .valueStream()
-                .anyMatch(series -> !series.at("/value/1").asText().equals("NaN"));
+                .anyMatch(series -> !series.at("/value/1").asString().equals("NaN"));
     }
 
     private static JsonNode query(RegistryClient prometheus, String query) throws Exception {

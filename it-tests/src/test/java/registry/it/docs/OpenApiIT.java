@@ -5,10 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.MissingNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.networknt.schema.InputFormat;
 import com.networknt.schema.SchemaRegistry;
 import com.networknt.schema.SpecificationVersion;
@@ -30,6 +26,10 @@ import registry.it.fixture.Launcher;
 import registry.it.fixture.OpenApi;
 import registry.it.fixture.OpenApi.Operation;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.MissingNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Tests that the OpenAPI document is valid, and that a real server's requests and responses conform to the document.
@@ -113,13 +113,13 @@ final class OpenApiIT {
     @Test
     void documentIsValidOpenApi() {
         assertThat(new OpenAPIV3Parser().readContents(api.text()).getMessages()).isEmpty();
-        assertThat(api.root().findValuesAsText("$ref"))
+        assertThat(api.root().findValuesAsString("$ref"))
                 .as("references without a target")
                 .filteredOn(reference -> api.root().at(reference.substring(1)).isMissingNode())
                 .isEmpty();
         assertThat(api.operations())
                 .extracting(Operation::tag)
-                .isSubsetOf(api.root().get("tags").findValuesAsText("name"));
+                .isSubsetOf(api.root().get("tags").findValuesAsString("name"));
     }
 
     @Test
@@ -158,13 +158,13 @@ final class OpenApiIT {
         JsonNode schemes = api.root().at("/components/securitySchemes");
         assertThat(schemes).isNotEmpty();
         for (JsonNode scheme : schemes) {
-            String name = scheme.path("name").asText();
+            String name = scheme.path("name").asString();
             String url = authorized.agent() + path;
-            List<String> arguments = switch (scheme.path("in").asText()) {
+            List<String> arguments = switch (scheme.path("in").asString()) {
                 case "query" -> List.of(url + "?" + name + "=root");
                 case "header" -> List.of("-H", name + ": root", url);
                 default ->
-                    List.of("-H", "Authorization: " + scheme.get("scheme").asText() + " root", url);
+                    List.of("-H", "Authorization: " + scheme.get("scheme").asString() + " root", url);
             };
             var command = new ArrayList<>(List.of("curl", "-sSf", "--noproxy", "*"));
             command.addAll(arguments);
@@ -184,7 +184,7 @@ final class OpenApiIT {
             JsonNode response = call(client, operation, columns[2], columns[3], Set.of(columns[1]));
             if (!columns[4].isEmpty()) {
                 String[] variable = columns[4].split("=", -1);
-                variables.put(variable[0], response.required(variable[1]).asText());
+                variables.put(variable[0], response.required(variable[1]).asString());
             }
         }
     }
@@ -193,7 +193,7 @@ final class OpenApiIT {
         for (Operation operation : api.operations()) {
             if (operation.method().equals("GET") && hasJsonResponse(operation)) {
                 Set<String> documented = new HashSet<>();
-                operation.definition().get("responses").fieldNames().forEachRemaining(documented::add);
+                operation.definition().get("responses").propertyNames().forEach(documented::add);
                 call(client, operation, "", "", documented);
             }
         }

@@ -3,8 +3,6 @@ package registry.it.faults;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.DatagramSocket;
@@ -28,6 +26,8 @@ import registry.it.faults.DiscoveryChecker.Source;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Dns;
 import registry.it.fixture.Node;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * A workload that verifies service discovery. It runs one instance of the service {@code web} on every node. It queries
@@ -228,8 +228,8 @@ public final class DiscoveryWorkload extends Workload {
         }
         var passing = new TreeSet<String>();
         for (JsonNode entry : JSON.readTree(response.body())) {
-            String address = entry.at("/Service/Address").asText();
-            passing.add(address.isEmpty() ? entry.at("/Node/Address").asText() : address);
+            String address = entry.at("/Service/Address").asString();
+            passing.add(address.isEmpty() ? entry.at("/Node/Address").asString() : address);
         }
         long ageMillis = Long.parseLong(response.header("X-Consul-LastContact").orElse("0"));
         return new Response(passing, response.index().orElse(0), Duration.ofMillis(ageMillis));

@@ -2,8 +2,6 @@ package registry.it.faults;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;
@@ -20,6 +18,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.awaitility.core.ConditionTimeoutException;
 import registry.common.client.RegistryClient;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * A workload that verifies that every acknowledged write took effect. It writes new keys, and registers and deregisters
@@ -136,7 +136,7 @@ public final class DurabilityWorkload extends Workload {
     private List<String> missingKeys(RegistryClient client) throws Exception {
         var present = new HashSet<String>();
         for (JsonNode key : getJson(client, "/v1/kv/acknowledged?keys&consistent")) {
-            present.add(key.asText());
+            present.add(key.asString());
         }
         return keys.stream()
                 .filter(key -> !present.contains(key))
@@ -147,7 +147,7 @@ public final class DurabilityWorkload extends Workload {
     private List<String> serviceViolations(RegistryClient client) throws Exception {
         var present = new HashSet<String>();
         for (JsonNode instance : getJson(client, "/v1/catalog/service/acknowledged?consistent")) {
-            present.add(instance.get("ServiceID").asText());
+            present.add(instance.get("ServiceID").asString());
         }
         var violations = new ArrayList<String>();
         services.keySet().stream()

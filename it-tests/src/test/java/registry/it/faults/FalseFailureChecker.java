@@ -1,7 +1,5 @@
 package registry.it.faults;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;
@@ -18,6 +16,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import registry.common.client.RegistryClient;
 import registry.it.fixture.Cluster;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * A workload that detects healthy nodes that are wrongly marked as failed. Unless an injected fault affects a node, the
@@ -80,9 +80,9 @@ public final class FalseFailureChecker extends Workload {
             }
             var alive = new HashSet<String>();
             for (JsonNode check : JSON.readTree(response.body())) {
-                if (check.get("CheckID").asText().equals("serfHealth")
-                        && check.get("Status").asText().equals("passing")) {
-                    alive.add(check.get("Node").asText());
+                if (check.get("CheckID").asString().equals("serfHealth")
+                        && check.get("Status").asString().equals("passing")) {
+                    alive.add(check.get("Node").asString());
                 }
             }
             pollCount.incrementAndGet();

@@ -2,8 +2,6 @@ package registry.it.faults;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;
@@ -16,6 +14,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import registry.common.client.RegistryClient;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * A workload in which one worker per agent competes for the same lock. The holder releases the lock, destroys its
@@ -184,7 +184,7 @@ public final class LockWorkload extends Workload {
             var response = client.get(key + "?consistent", REQUEST_TIMEOUT);
             if (response.status() == 200) {
                 JsonNode pair = JSON.readTree(response.body()).get(0);
-                if (pair.path("Session").asText().equals(session)) {
+                if (pair.path("Session").asString().equals(session)) {
                     return pair.get("ModifyIndex").asLong();
                 }
             }
@@ -197,7 +197,7 @@ public final class LockWorkload extends Workload {
     private static String createSession(RegistryClient client) throws IOException, InterruptedException {
         return JSON.readTree(put(client, "/v1/session/create", SESSION_REQUEST))
                 .get("ID")
-                .asText();
+                .asString();
     }
 
     private static String put(RegistryClient client, String path, String body)

@@ -2,8 +2,6 @@ package registry.it.faults;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;
@@ -18,6 +16,8 @@ import java.util.concurrent.locks.LockSupport;
 import registry.common.client.RegistryClient;
 import registry.it.faults.Operation.Action;
 import registry.it.faults.Operation.Outcome;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * A workload that sends consistent reads, writes and check-and-set operations to a few keys through every agent, and
@@ -90,7 +90,7 @@ public final class RegisterWorkload extends Workload {
             var result = new ReadResult(Operation.ABSENT, 0);
             if (response.status() == 200) {
                 JsonNode pair = JSON.readTree(response.body()).get(0);
-                byte[] value = Base64.getDecoder().decode(pair.get("Value").asText());
+                byte[] value = Base64.getDecoder().decode(pair.get("Value").asString());
                 result = new ReadResult(
                         new String(value, UTF_8), pair.get("ModifyIndex").asLong());
             }

@@ -56,7 +56,7 @@ public final class SessionWorkload extends Workload {
         byte[] body =
                 "{\"TTL\":\"%ds\",\"NodeChecks\":[]}".formatted(ttl.toSeconds()).getBytes(UTF_8);
         RegistryClient.Response response = client.put("/v1/session/create", body, REQUEST_TIMEOUT);
-        return response.isOk() ? new Lease(Json.tree(response.body()).path("ID").asText(), sentNanos) : null;
+        return response.isOk() ? new Lease(Json.tree(response.body()).path("ID").asString(), sentNanos) : null;
     }
 
     private @Nullable Lease renew(RegistryClient client, Lease lease) throws IOException, InterruptedException {

@@ -2,8 +2,6 @@ package registry.it.faults;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;
@@ -15,6 +13,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import registry.common.client.RegistryClient;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * A workload that verifies the reported outcome of writes. The key of an acknowledged transaction must be present in
@@ -140,7 +140,7 @@ public final class WriteOutcomes extends Workload {
 
     private void recordSessions(RegistryClient client) throws IOException, InterruptedException {
         read(client, "/v1/session/node/gate?consistent")
-                .forEach(session -> applied.add(session.get("Name").asText()));
+                .forEach(session -> applied.add(session.get("Name").asString()));
     }
 
     private static JsonNode read(RegistryClient client, String path) throws IOException, InterruptedException {
@@ -158,7 +158,7 @@ public final class WriteOutcomes extends Workload {
     public List<String> violations() throws Exception {
         try (var client = new RegistryClient(reader, token())) {
             recordSessions(client);
-            read(client, "/v1/kv/" + KEY_PREFIX + "?keys&consistent").forEach(key -> applied.add(key.asText()));
+            read(client, "/v1/kv/" + KEY_PREFIX + "?keys&consistent").forEach(key -> applied.add(key.asString()));
         }
         return violations(acknowledgedKeys, rejected, applied);
     }

@@ -10,7 +10,6 @@ import static registry.it.guides.GuideSite.get;
 import static registry.it.guides.GuideSite.raftStat;
 import static registry.it.guides.GuideSite.write;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,6 +24,7 @@ import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Follows the procedures that save a backup and restore it. */
 @ExtendWith(NodeLogs.class)

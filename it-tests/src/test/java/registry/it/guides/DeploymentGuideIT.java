@@ -93,8 +93,8 @@ final class DeploymentGuideIT {
             assertDeploys(server);
 
             var revoked = server.putJson("/v1/acl/token", "{\"ServiceIdentities\": [{\"ServiceName\": \"web\"}]}");
-            register(client, revoked.path("SecretID").asText());
-            server.send("DELETE", "/v1/acl/token/" + revoked.path("AccessorID").asText(), "");
+            register(client, revoked.path("SecretID").asString());
+            server.send("DELETE", "/v1/acl/token/" + revoked.path("AccessorID").asString(), "");
             // The agent reports the maintenance and the failure with its own identity.
             assertDeploys(client);
             second.isHealthy = false;
@@ -265,11 +265,11 @@ final class DeploymentGuideIT {
     private boolean isPassing(Node host) throws Exception {
         return server.getJson("/v1/health/service/web?passing&consistent")
                 .valueStream()
-                .anyMatch(each -> each.at("/Node/Node").asText().equals(host.name()));
+                .anyMatch(each -> each.at("/Node/Node").asString().equals(host.name()));
     }
 
     private List<String> criticalChecks(Node host) throws Exception {
         return server.getJson("/v1/health/node/" + host.name() + "?consistent&filter=Status==critical")
-                .findValuesAsText("CheckID");
+                .findValuesAsString("CheckID");
     }
 }

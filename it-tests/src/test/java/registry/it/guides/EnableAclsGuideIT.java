@@ -60,7 +60,7 @@ final class EnableAclsGuideIT {
             start(cluster, host, application);
             operator.fillIn("web1", host.name());
             eventually().until(() -> isPassing(shell));
-            String session = host.putJson("/v1/session/create", "{}").path("ID").asText();
+            String session = host.putJson("/v1/session/create", "{}").path("ID").asString();
             assertThat(host.put("/v1/kv/app/lock?acquire=" + session, "")).isEqualTo("true");
             String before = serviceAndLock(shell);
             assertThat(before).contains("\"Service\":\"web\"", session);

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Base64;
@@ -17,6 +16,7 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A cluster with the security settings of {@code registry setup -acl}, on which a test follows the guides. Tests write
@@ -75,7 +75,7 @@ final class GuideSite implements AutoCloseable {
         var created =
                 eventually().until(() -> server.send("PUT", "/v1/acl/token", "{}"), RegistryClient.Response::isOk);
         Map<String, String> tokens =
-                Map.of("default", Json.tree(created.body()).path("SecretID").asText());
+                Map.of("default", Json.tree(created.body()).path("SecretID").asString());
         return Map.of("enabled", true, "default_policy", "deny", "tokens", tokens);
     }
 
@@ -111,10 +111,10 @@ final class GuideSite implements AutoCloseable {
         List<JsonNode> entries =
                 response.isOk() ? Json.tree(response.body()).valueStream().toList() : List.of();
         String value = Base64.getEncoder().encodeToString(SECRET_VALUE.getBytes(UTF_8));
-        assertThat(entries.stream().map(each -> each.get("Key").asText()))
+        assertThat(entries.stream().map(each -> each.get("Key").asString()))
                 .containsExactlyInAnyOrderElementsOf(
                         Stream.of(batches).flatMap(GuideSite::keys).toList());
-        assertThat(entries).allMatch(each -> each.get("Value").asText().equals(value));
+        assertThat(entries).allMatch(each -> each.get("Value").asString().equals(value));
     }
 
     /**
@@ -150,7 +150,7 @@ final class GuideSite implements AutoCloseable {
                             .valueStream()
                             .filter(member -> member.path("Status").asInt() == 1))
                     .isNotEmpty()
-                    .allMatch(member -> nodes.contains(member.at("/Tags/id").asText("no ID")));
+                    .allMatch(member -> nodes.contains(member.at("/Tags/id").asString("no ID")));
         });
     }
 
@@ -175,7 +175,7 @@ final class GuideSite implements AutoCloseable {
     static String raftStat(Node server, String name) throws Exception {
         return Json.tree(get(server, "/v1/agent/self").body())
                 .at("/Stats/raft/" + name)
-                .asText();
+                .asString();
     }
 
     static RegistryClient.Response get(Node node, String path) throws IOException, InterruptedException {

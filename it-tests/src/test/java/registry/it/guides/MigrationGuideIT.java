@@ -5,7 +5,6 @@ import static org.awaitility.Awaitility.await;
 import static registry.it.guides.GuideSite.TOKEN;
 import static registry.it.guides.GuideSite.eventually;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,6 +31,7 @@ import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
 import registry.testsupport.Prerequisites;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Follows the migration guide with a real Consul: migrates, rolls back and migrates again. Between these steps, it
@@ -338,7 +338,7 @@ final class MigrationGuideIT {
     }
 
     private static void awaitTokenStatus(Node node, JsonNode token, int expected) {
-        String secret = token.path("SecretID").asText();
+        String secret = token.path("SecretID").asString();
         eventually()
                 .until(
                         () -> node.sendAs(secret, "GET", "/v1/acl/token/self?stale", "")
@@ -624,7 +624,7 @@ final class MigrationGuideIT {
         changeKeyAndToken();
         for (Node node : cluster.nodes()) {
             for (JsonNode service : node.getJson("/v1/agent/services")) {
-                node.put("/v1/agent/service/deregister/" + service.path("ID").asText(), "");
+                node.put("/v1/agent/service/deregister/" + service.path("ID").asString(), "");
             }
             node.put(
                     "/v1/agent/service/register",
@@ -642,7 +642,7 @@ final class MigrationGuideIT {
 
     private void changeKeyAndToken() throws Exception {
         if (!tokens.isEmpty()) {
-            String path = "/v1/acl/token/" + tokens.getLast().path("AccessorID").asText();
+            String path = "/v1/acl/token/" + tokens.getLast().path("AccessorID").asString();
             assertThat(server.send("DELETE", path, "").status()).isEqualTo(200);
         }
         tokens.add(createToken(server, "{\"Policies\": [{\"Name\": \"global-management\"}]}"));
@@ -658,17 +658,15 @@ final class MigrationGuideIT {
     private void assertCurrentData() {
         assertKeyAndTokens();
         eventually().untilAsserted(() -> {
-            assertThat(server.getJson("/v1/catalog/services").fieldNames())
-                    .toIterable()
+            assertThat(server.getJson("/v1/catalog/services").propertyNames())
                     .containsExactlyInAnyOrder("consul", service());
             assertThat(server.getJson("/v1/health/service/" + service() + "?passing"))
                     .hasSameSizeAs(cluster.nodes());
             for (Node node : cluster.nodes()) {
-                assertThat(node.getJson("/v1/agent/services").fieldNames())
-                        .toIterable()
+                assertThat(node.getJson("/v1/agent/services").propertyNames())
                         .as("services of %s", node)
                         .containsExactly(service());
-                assertThat(node.getJson("/v1/agent/checks").findValuesAsText("Status"))
+                assertThat(node.getJson("/v1/agent/checks").findValuesAsString("Status"))
                         .as("checks of %s", node)
                         .containsExactly("passing");
             }
@@ -678,7 +676,7 @@ final class MigrationGuideIT {
     private void assertKeyAndTokens() {
         for (Node node : cluster.nodes()) {
             for (JsonNode token : tokens) {
-                String secret = token.path("SecretID").asText();
+                String secret = token.path("SecretID").asString();
                 eventually().untilAsserted(() -> {
                     var read = node.sendAs(secret, "GET", "/v1/kv/generation?raw", "");
                     assertThat(read.status() + " " + read.text())

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static registry.it.guides.GuideSite.eventually;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -26,6 +25,7 @@ import registry.api.json.Json;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Node;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A production site as the guides describe it: three servers and two application hosts from {@code registry setup
@@ -74,7 +74,7 @@ final class OperatedSite implements AutoCloseable {
         webhook = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
         webhook.createContext("/", exchange -> {
             JsonNode body = Json.tree(exchange.getRequestBody().readAllBytes());
-            messages.add(body.path("text").asText().lines().findFirst().orElse(""));
+            messages.add(body.path("text").asString().lines().findFirst().orElse(""));
             exchange.sendResponseHeaders(200, -1);
             exchange.close();
         });
@@ -177,8 +177,8 @@ final class OperatedSite implements AutoCloseable {
 
     void registerWebThroughApi() throws Exception {
         Node host = webHosts().getLast();
-        var response =
-                host.sendAs(webToken.path("SecretID").asText(), "PUT", "/v1/agent/service/register", definition(host));
+        var response = host.sendAs(
+                webToken.path("SecretID").asString(), "PUT", "/v1/agent/service/register", definition(host));
         assertThat(response.status()).as(response.text()).isEqualTo(200);
     }
 
@@ -186,7 +186,7 @@ final class OperatedSite implements AutoCloseable {
         return """
         {"name": "web", "token": "%s", "check": {"http": "http://%s/", "interval": "1s"}}
         """.formatted(
-                        webToken.path("SecretID").asText(), application(host).address());
+                        webToken.path("SecretID").asString(), application(host).address());
     }
 
     void createCa() throws Exception {
@@ -276,8 +276,8 @@ final class OperatedSite implements AutoCloseable {
         String name = UUID.randomUUID().toString();
         agent.put("/v1/acl/policy", Json.write(Map.of("Name", name, "Rules", rules)));
         JsonNode token = agent.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"" + name + "\"}]}");
-        shellTokenIds.add(token.path("AccessorID").asText());
-        return token.path("SecretID").asText();
+        shellTokenIds.add(token.path("AccessorID").asString());
+        return token.path("SecretID").asString();
     }
 
     /**
@@ -323,7 +323,7 @@ final class OperatedSite implements AutoCloseable {
                 .untilAsserted(() -> assertThat(cluster.node("s2")
                                 .getJson("/v1/health/service/web?passing")
                                 .valueStream()
-                                .map(each -> each.at("/Node/Node").asText())
+                                .map(each -> each.at("/Node/Node").asString())
                                 .anyMatch(names.get(host)::equals))
                         .as("web passes on %s", names.get(host))
                         .isEqualTo(isPassing));
@@ -345,7 +345,7 @@ final class OperatedSite implements AutoCloseable {
         assertThat(node.agent().awaitExit(WAIT_TIMEOUT)).isZero();
         eventually()
                 .untilAsserted(
-                        () -> assertThat(caHost.getJson("/v1/catalog/nodes").findValuesAsText("Node"))
+                        () -> assertThat(caHost.getJson("/v1/catalog/nodes").findValuesAsString("Node"))
                                 .doesNotContain(names.get(node)));
     }
 

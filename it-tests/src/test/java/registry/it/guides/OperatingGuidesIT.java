@@ -108,8 +108,8 @@ final class OperatingGuidesIT {
     private void rotateToken() throws Exception {
         Node shell = site.servers().getFirst();
         try (var rotate = operator.follow(TOKENS, "Revoke or rotate a token")) {
-            String oldSecret = site.webToken.path("SecretID").asText();
-            operator.fillIn("ACCESSOR_ID", site.webToken.path("AccessorID").asText());
+            String oldSecret = site.webToken.path("SecretID").asString();
+            operator.fillIn("ACCESSOR_ID", site.webToken.path("AccessorID").asString());
             site.useTokenFor(TOKENS, "To create, change or delete", shell);
             String output = rotate.run(shell, "token clone");
             String accessor = find(output, "(?s).*AccessorID: +(\\S+)");
@@ -164,7 +164,7 @@ final class OperatingGuidesIT {
                 renew.run(node, "systemctl reload");
             }
 
-            String leader = site.caHost.getJson("/v1/status/leader").asText();
+            String leader = site.caHost.getJson("/v1/status/leader").asString();
             Node first = site.servers().stream()
                     .skip(1)
                     .filter(node -> !leader.startsWith(node.address() + ":"))

@@ -147,14 +147,14 @@ final class ConsulTrialIT {
         setRules(documentedRules());
         token = consul.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"registry-haproxy\"}]}")
                 .path("SecretID")
-                .asText();
+                .asString();
     }
 
     private void setRules(String rules) throws Exception {
         String policy = new String(Json.write(Map.of("Name", "registry-haproxy", "Rules", rules)), UTF_8);
         policyId = consul.putJson("/v1/acl/policy" + (policyId == null ? "" : "/" + policyId), policy)
                 .path("ID")
-                .asText();
+                .asString();
     }
 
     /** Starts and registers an instance with a passing TTL check, and returns its port. */

@@ -80,8 +80,8 @@ final class HaproxyAccessIT {
                 agent.client().get("/v1/acl/policies", Duration.ofSeconds(10)).text();
         String id = Json.tree(policies.getBytes(UTF_8))
                 .valueStream()
-                .filter(policy -> policy.path("Name").asText().equals("reader"))
-                .map(policy -> "/" + policy.path("ID").asText())
+                .filter(policy -> policy.path("Name").asString().equals("reader"))
+                .map(policy -> "/" + policy.path("ID").asString())
                 .findFirst()
                 .orElse("");
         agent.put("/v1/acl/policy" + id, Json.write(Map.of("Name", "reader", "Rules", rules)));

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.testsupport.Waits.awaitWakeUp;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -21,6 +20,7 @@ import registry.common.client.RegistryClient;
 import registry.it.fixture.Ports;
 import registry.it.haproxy.HaproxyEnvironment.Instance;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests how {@code registry-haproxy} handles registry outages, instance changes and configuration changes, using a real
@@ -46,7 +46,7 @@ final class HaproxyChangeIT {
 
     @Test
     void keepsServingDuringRegistryOutage() {
-        String oldSession = awaitReport(_ -> true).path("Session").asText();
+        String oldSession = awaitReport(_ -> true).path("Session").asString();
         ChangeScenarios.OutageResult outage = new ChangeScenarios(site).registryOutage(RATE, Duration.ofSeconds(3));
         System.out.println("HAProxy: " + outage);
         assertThat(outage.outcome()).as(site.logs()).isEqualTo(new ChangeScenarios.Outcome(0, "{}", 0));
@@ -119,8 +119,8 @@ final class HaproxyChangeIT {
     void replacesOutdatedReportAfterAgentRestart() throws Exception {
         RegistryClient registry = site.agent().client();
         JsonNode report = awaitReport(_ -> true);
-        String key = "/v1/kv/" + report.path("Key").asText();
-        String session = report.path("Session").asText();
+        String key = "/v1/kv/" + report.path("Key").asString();
+        String session = report.path("Session").asString();
         HaproxyEnvironment.await(
                 () -> registry.get(key + "?raw", TIMEOUT).text().contains("\"inSync\":true"));
         site.agent().kill();
@@ -145,7 +145,7 @@ final class HaproxyChangeIT {
                                         .body())
                                 .path(0),
                         entry -> entry.has("Session")
-                                && session.test(entry.get("Session").asText()));
+                                && session.test(entry.get("Session").asString()));
     }
 
     private static void register(Instance instance, String service, String tag) {

@@ -2,8 +2,6 @@ package registry.it.haproxy;
 
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -13,6 +11,8 @@ import java.util.SplittableRandom;
 import registry.it.fixture.Ports;
 import registry.it.fixture.ProcessStats;
 import registry.it.haproxy.HaproxyEnvironment.Instance;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Registers malicious instances that try to inject HAProxy configuration or runtime API commands, or to crash
@@ -214,7 +214,7 @@ record HostileRegistrations(HaproxyEnvironment site, SplittableRandom random) {
                         "rejected by the registry: " + response.text().strip());
             }
             return response.isOk();
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             throw new IllegalStateException(e);
         }
     }

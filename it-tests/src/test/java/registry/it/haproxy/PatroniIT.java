@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -33,6 +32,7 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Ports;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests the HAProxy configuration in {@code docs/guides/haproxy-databases.md}. Patroni fails over between two
@@ -167,7 +167,7 @@ final class PatroniIT {
         return Json.tree(site.report().getBytes(UTF_8))
                 .at("/services/0/servers")
                 .valueStream()
-                .anyMatch(server -> server.path("address").asText().startsWith(member.address()));
+                .anyMatch(server -> server.path("address").asString().startsWith(member.address()));
     }
 
     private void awaitHealth(String state) {
@@ -175,7 +175,7 @@ final class PatroniIT {
             JsonNode summary = Json.tree(agent.client()
                     .get("/v1/health/summary", Duration.ofMinutes(1))
                     .body());
-            assertThat(summary.path("State").asText()).as("%s", summary).isEqualTo(state);
+            assertThat(summary.path("State").asString()).as("%s", summary).isEqualTo(state);
         });
     }
 

@@ -3,7 +3,6 @@ package registry.it.histories;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,6 +14,7 @@ import java.util.Set;
 import registry.api.HealthChange;
 import registry.api.json.Json;
 import registry.it.histories.Tokens.Holder;
+import tools.jackson.databind.JsonNode;
 
 /** What a {@link Site} tells its operator: the health summary, notifications and the health history. */
 final class Alarms {
@@ -81,7 +81,7 @@ final class Alarms {
     void assertNoProblem() {
         for (Member host : cluster.members()) {
             JsonNode summary = host.get("/v1/health/summary");
-            assertThat(summary.path("State").asText().equals("healthy")
+            assertThat(summary.path("State").asString().equals("healthy")
                             && summary.path("Problems").isEmpty()
                             && summary.at("/Totals/LoadBalancers").asInt() == 1)
                     .as("the summary on %s is healthy and has the load balancer: %s", host, summary)
@@ -107,7 +107,7 @@ final class Alarms {
                     ? --expectedGreetings < 0
                     : changes.valueStream()
                             .anyMatch(change ->
-                                    FAILURES.contains(change.path("To").asText()))) {
+                                    FAILURES.contains(change.path("To").asString()))) {
                 alarms.add("notification: " + notification.path("text"));
             }
         }

@@ -2,7 +2,6 @@ package registry.it.histories;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -15,6 +14,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import registry.api.HealthCheck;
 import registry.it.histories.Tokens.Holder;
+import tools.jackson.databind.JsonNode;
 
 /** The instances and checks of a {@link Site}. This class gives them to the agents, and updates the TTL checks. */
 final class Definitions implements AutoCloseable {
@@ -180,9 +180,9 @@ final class Definitions implements AutoCloseable {
     void assertInCatalog(Member server) {
         assertThat(server.get("/v1/health/state/any"))
                 .as("the checks in the catalog")
-                .filteredOn(check -> !check.path("CheckID").asText().equals(HealthCheck.SERF_HEALTH))
-                .map(check -> check.path("CheckID").asText() + " "
-                        + check.path("Status").asText())
+                .filteredOn(check -> !check.path("CheckID").asString().equals(HealthCheck.SERF_HEALTH))
+                .map(check -> check.path("CheckID").asString() + " "
+                        + check.path("Status").asString())
                 .containsExactlyInAnyOrderElementsOf(
                         checks.stream().map(check -> check.id() + " passing").toList());
         for (Member host : cluster.members()) {
@@ -191,7 +191,7 @@ final class Definitions implements AutoCloseable {
                     .filter(instance -> instance.host == host)
                     .forEach(instance -> assertThat(services.path(instance.id)
                                     .at("/Meta/revision")
-                                    .asText())
+                                    .asString())
                             .as("the revision of %s in the catalog", instance)
                             .isEqualTo(Integer.toString(instance.revision)));
         }

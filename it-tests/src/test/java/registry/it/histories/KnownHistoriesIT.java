@@ -82,7 +82,7 @@ final class KnownHistoriesIT {
 
         cluster.await(client + " has left")
                 .untilAsserted(() -> assertThat(server.get("/v1/agent/members"))
-                        .filteredOn(member -> member.path("Name").asText().equals(client.name))
+                        .filteredOn(member -> member.path("Name").asString().equals(client.name))
                         .map(member -> member.path("Status").asInt())
                         .containsExactly(LEFT));
     }

@@ -3,7 +3,6 @@ package registry.it.histories;
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -21,6 +20,7 @@ import registry.it.haproxy.HaproxySocket;
 import registry.it.histories.Setup.Protocol;
 import registry.it.histories.Setup.Service;
 import registry.it.histories.Tokens.Holder;
+import tools.jackson.databind.JsonNode;
 
 /**
  * HAProxy and {@code registry-haproxy} on one host of a {@link Site}. They are separate processes, as in the packages.

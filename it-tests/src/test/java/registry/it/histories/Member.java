@@ -4,8 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,6 +14,8 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient.Response;
 import registry.it.fixture.Node;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.MissingNode;
 
 /**
  * An agent of an {@link OperatedCluster}. Unlike a {@link Node}, it can get another name, address or data directory
@@ -108,7 +108,7 @@ final class Member {
     }
 
     String nodeId() {
-        return self().at("/Config/NodeID").asText();
+        return self().at("/Config/NodeID").asString();
     }
 
     JsonNode raftStats() {
@@ -120,7 +120,7 @@ final class Member {
     }
 
     boolean isLeader() {
-        return raftStats().path("state").asText().equals("Leader");
+        return raftStats().path("state").asString().equals("Leader");
     }
 
     @Override

@@ -3,8 +3,6 @@ package registry.it.histories;
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,6 +26,8 @@ import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
 import registry.testsupport.Prerequisites;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A cluster whose members an operator adds, changes and removes. It starts empty, and each run of a {@link Member} is a
@@ -273,7 +273,7 @@ final class OperatedCluster implements AutoCloseable {
         return member.get("/v1/agent/members")
                 .valueStream()
                 .filter(row -> row.path("Status").asInt() == ALIVE)
-                .map(row -> row.path("Name").asText() + " " + row.path("Addr").asText())
+                .map(row -> row.path("Name").asString() + " " + row.path("Addr").asString())
                 .toList();
     }
 
@@ -283,9 +283,9 @@ final class OperatedCluster implements AutoCloseable {
                 .valueStream()
                 .map(row -> "%s %s voter=%s healthy=%s"
                         .formatted(
-                                row.path("Name").asText(),
-                                row.path("Address").asText(),
-                                !row.path("Status").asText().equals("non-voter"),
+                                row.path("Name").asString(),
+                                row.path("Address").asString(),
+                                !row.path("Status").asString().equals("non-voter"),
                                 row.path("Healthy")))
                 .toList();
     }

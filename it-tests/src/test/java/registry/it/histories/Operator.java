@@ -207,7 +207,7 @@ final class Operator {
         awaitVoter(server);
         cluster.await("force-leave removes " + old).until(() -> {
             cluster.awaitLeader().send("PUT", "/v1/agent/force-leave/" + old.name);
-            List<String> peers = cluster.raftPeers().findValuesAsText("Node");
+            List<String> peers = cluster.raftPeers().findValuesAsString("Node");
             return !peers.isEmpty() && !peers.contains(old.name);
         });
     }
@@ -261,7 +261,7 @@ final class Operator {
         cluster.note("remove the peer %s", id);
         cluster.await("the removal of the peer " + id).until(() -> {
             cluster.awaitLeader().send("DELETE", "/v1/operator/raft/peer?id=" + id);
-            List<String> peers = cluster.raftPeers().findValuesAsText("ID");
+            List<String> peers = cluster.raftPeers().findValuesAsString("ID");
             return !peers.isEmpty() && !peers.contains(id);
         });
     }
@@ -357,7 +357,7 @@ final class Operator {
         cluster.await(server + " is a voter")
                 .until(() -> cluster.raftPeers()
                         .valueStream()
-                        .anyMatch(peer -> peer.path("ID").asText().equals(server.nodeId())
+                        .anyMatch(peer -> peer.path("ID").asString().equals(server.nodeId())
                                 && peer.path("Voter").asBoolean()));
     }
 

@@ -2,7 +2,6 @@ package registry.it.histories;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -10,6 +9,7 @@ import java.util.UUID;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient.Response;
 import registry.it.fixture.Cluster;
+import tools.jackson.databind.JsonNode;
 
 /** The checks of what a cluster promises when it reports health. */
 record Promises(OperatedCluster cluster, Writes writes) {
@@ -62,7 +62,7 @@ record Promises(OperatedCluster cluster, Writes writes) {
             cluster.blockRequests(cluster.runningServersExcept(follower), List.of(follower));
             cluster.await(follower + " gives up on the silent leader")
                     .until(() -> follower.isLeader()
-                            || "".equals(follower.get("/v1/status/leader").textValue()));
+                            || "".equals(follower.get("/v1/status/leader").stringValue()));
             cluster.heal();
             cluster.awaitHealthy();
         }

@@ -1,9 +1,9 @@
 package registry.it.histories;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import tools.jackson.databind.JsonNode;
 
 /** The ACL tokens of a {@link Site}. Without ACLs, each secret is empty. Any thread may call {@link #secret}. */
 final class Tokens {
@@ -47,13 +47,13 @@ final class Tokens {
 
     String secret(Holder holder) {
         JsonNode token = tokens.get(holder);
-        return token == null ? "" : token.path("SecretID").asText();
+        return token == null ? "" : token.path("SecretID").asString();
     }
 
     /** Replaces a token as in "Revoke or rotate a token" in docs/guides/acl-tokens.md. */
     void rotate(Member server, Holder holder, Runnable switchClients) {
         String oldToken =
-                "/v1/acl/token/" + tokens.get(holder).path("AccessorID").asText();
+                "/v1/acl/token/" + tokens.get(holder).path("AccessorID").asString();
         tokens.put(holder, server.call("PUT", oldToken + "/clone", Map.of()));
         switchClients.run();
         server.call("DELETE", oldToken, Map.of());

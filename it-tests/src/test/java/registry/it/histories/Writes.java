@@ -3,7 +3,6 @@ package registry.it.histories;
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -13,6 +12,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import registry.common.client.RegistryClient.Response;
+import tools.jackson.databind.JsonNode;
 
 /** A client that writes a new key with each request, and remembers which writes were acknowledged. */
 final class Writes {
@@ -87,7 +87,7 @@ final class Writes {
                     .until(() -> server.raftStats().path("applied_index").asLong() >= committed);
             cluster.await(server + " has every acknowledged write")
                     .untilAsserted(() -> assertThat(server.get("/v1/kv/writes/?keys&stale"))
-                            .map(JsonNode::asText)
+                            .map(JsonNode::asString)
                             .containsAll(acknowledged));
         }
     }

@@ -6,8 +6,6 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -28,6 +26,8 @@ import org.junit.jupiter.api.Test;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.RawHttp;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Sends thousands of malformed requests to an agent. The agent must not hang, crash, lose data or leak memory, must
@@ -139,7 +139,7 @@ final class FuzzIT {
         // have created a failing node check that cannot be deregistered, because its ID is not valid in a URL.
         JsonNode checks = get(agent, "/v1/health/checks/keep-local");
         assertThat(checks).as("checks of the local service").hasSize(1);
-        assertThat(checks.get(0).get("Status").asText()).isEqualTo("passing");
+        assertThat(checks.get(0).get("Status").asString()).isEqualTo("passing");
     }
 
     /**
@@ -148,16 +148,16 @@ final class FuzzIT {
      */
     private static void deleteFuzzData(AgentProcess agent) throws Exception {
         for (JsonNode key : get(agent, "/v1/kv/?keys")) {
-            if (!key.asText().startsWith("keep")) {
-                agent.send("DELETE", "/v1/kv/" + escape(key.asText()), "");
+            if (!key.asString().startsWith("keep")) {
+                agent.send("DELETE", "/v1/kv/" + escape(key.asString()), "");
             }
         }
         for (JsonNode node : get(agent, "/v1/catalog/nodes")) {
-            if (!node.get("Node").asText().startsWith("keep")) {
+            if (!node.get("Node").asString().startsWith("keep")) {
                 put(
                         agent,
                         "/v1/catalog/deregister",
-                        JSON.writeValueAsString(Map.of("Node", node.get("Node").asText())));
+                        JSON.writeValueAsString(Map.of("Node", node.get("Node").asString())));
             }
         }
         deregisterAll(agent, "/v1/agent/services", "/v1/agent/service/deregister/");
@@ -174,7 +174,7 @@ final class FuzzIT {
 
     private static java.util.Iterator<String> names(AgentProcess agent, String path) {
         try {
-            return get(agent, path).fieldNames();
+            return get(agent, path).propertyNames().iterator();
         } catch (Exception e) {
             throw new IllegalStateException(path, e);
         }
@@ -269,7 +269,7 @@ final class FuzzIT {
             for (Path file : files.toList()) {
                 for (JsonNode step : JSON.readTree(file.toFile()).path("steps")) {
                     JsonNode response = step.path("response");
-                    String text = response.path("text").asText();
+                    String text = response.path("text").asString();
                     if (response.path("status").asInt() == 500 && !text.isEmpty()) {
                         patterns.add(toWildcardPattern(text));
                     }

@@ -3,11 +3,6 @@ package registry.it.hostile;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -16,6 +11,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A generator of malformed HTTP requests, many of them mutations of recorded valid requests. The requests never refer
@@ -129,8 +130,8 @@ final class FuzzInputs {
     }
 
     private void addSeed(JsonNode request) {
-        String path = request.path("path").asText();
-        String method = request.path("method").asText();
+        String path = request.path("path").asString();
+        String method = request.path("method").asString();
         boolean changesMembership =
                 path.contains("/agent/leave") || path.contains("/agent/join") || path.contains("force-leave");
         boolean streams = path.contains("/agent/monitor") || path.contains("pprof");
@@ -146,7 +147,7 @@ final class FuzzInputs {
         JsonNode body = request.path("body");
         byte[] bytes = body.isMissingNode() || body.isNull()
                 ? new byte[0]
-                : (body.isTextual() ? body.asText() : body.toString()).getBytes(UTF_8);
+                : (body.isString() ? body.asString() : body.toString()).getBytes(UTF_8);
         seeds.add(new Seed(method, path, bytes));
     }
 
@@ -177,12 +178,12 @@ final class FuzzInputs {
     }
 
     private JsonNode mutate(JsonNode node, int depth) {
-        if ((depth > 0 && random.nextInt(3) == 0) || !node.isContainerNode() || node.isEmpty()) {
+        if ((depth > 0 && random.nextInt(3) == 0) || !node.isContainer() || node.isEmpty()) {
             return oddValue();
         }
         if (node instanceof ObjectNode object) {
             List<String> names = new ArrayList<>();
-            object.fieldNames().forEachRemaining(names::add);
+            object.propertyNames().forEach(names::add);
             String name = pick(names);
             switch (random.nextInt(6)) {
                 case 0 -> object.remove(name);
@@ -208,15 +209,15 @@ final class FuzzInputs {
             case 2 -> factory.numberNode(new java.math.BigDecimal("1e400"));
             case 3 -> factory.numberNode(Long.MAX_VALUE);
             case 4 -> factory.numberNode(1.5);
-            case 5 -> factory.textNode("");
-            case 6 -> factory.textNode("x".repeat(random.nextInt(20_000)));
-            case 7 -> factory.textNode("fz \u0000\u0007\n\ud83d\ude00<&>\u2028");
+            case 5 -> factory.stringNode("");
+            case 6 -> factory.stringNode("x".repeat(random.nextInt(20_000)));
+            case 7 -> factory.stringNode("fz \u0000\u0007\n\ud83d\ude00<&>\u2028");
             case 8 -> factory.arrayNode().add(1).add("x").addNull();
             case 9 -> factory.objectNode();
             case 10 -> factory.booleanNode(random.nextBoolean());
             case 11 -> factory.arrayNode();
             case 12 -> factory.objectNode().put("ID", "fz").put("Name", 1);
-            default -> factory.textNode("fz" + random.nextInt(50));
+            default -> factory.stringNode("fz" + random.nextInt(50));
         };
     }
 
@@ -429,7 +430,7 @@ final class FuzzInputs {
     private static JsonNode read(byte[] body) {
         try {
             return JSON.readTree(body);
-        } catch (IOException notJson) {
+        } catch (JacksonException notJson) {
             return null;
         }
     }

@@ -195,7 +195,7 @@ final class HarmlessCommandsIT {
         }
         state.put(
                 "members",
-                running.getJson("/v1/agent/members").findValuesAsText("Name").toString());
+                running.getJson("/v1/agent/members").findValuesAsString("Name").toString());
         state.put("HAProxy", haproxy.servingPorts("web").toString());
         return state;
     }
@@ -257,7 +257,7 @@ final class HarmlessCommandsIT {
     private static void assertEmptyAndChange(AgentApi agent) throws Exception {
         assertThat(agent.get("/v1/kv/?recurse").status()).isEqualTo(404);
         assertThat(agent.getJson("/v1/agent/services")).isEmpty();
-        assertThat(agent.getJson("/v1/agent/members?wan=1").findValuesAsText("Name"))
+        assertThat(agent.getJson("/v1/agent/members?wan=1").findValuesAsString("Name"))
                 .noneMatch(name -> name.startsWith("real"));
         agent.put("/v1/agent/reload", "");
         agent.put("/v1/kv/price", "0");

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
@@ -21,6 +20,7 @@ import registry.it.fixture.Launcher;
 import registry.it.fixture.OpenApi;
 import registry.it.fixture.Ports;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
 
 /** Tests running daemons whose Java runtime or installation has changed on disk. */
 @Tag("jvm")
@@ -56,7 +56,7 @@ final class JavaUpdateIT {
         Path runs = Files.createFile(directory.resolve("runs"));
         try (AgentProcess agent = agentWithScript("echo >>" + runs).start()) {
             agent.put("/v1/session/create", "{\"LockDelay\": \"0s\"}");
-            String holder = sessions(agent).at("/0/ID").asText();
+            String holder = sessions(agent).at("/0/ID").asString();
             agent.put("/v1/kv/job/.lock?flags=3304740253564472344&acquire=" + holder, "");
             Process lock = start(Launcher.registry(), "lock", "-http-addr=" + agent.http(), "job", "true");
             Process controller = startController(agent);

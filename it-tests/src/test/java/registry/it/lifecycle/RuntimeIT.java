@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.sun.net.httpserver.HttpServer;
 import java.net.DatagramSocket;
 import java.net.InetSocketAddress;
@@ -31,6 +30,7 @@ import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Certificates;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Ports;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests behavior that a JVM provides and that the native executable must match, and the use of libraries that otherwise
@@ -81,7 +81,7 @@ final class RuntimeIT {
         var unshare = List.of("unshare", "--pid", "--fork", "--kill-child", "--mount-proc");
         try (AgentProcess agent =
                 AgentProcess.agent().commandPrefix(unshare).with("check", check).start()) {
-            await().until(() -> check(agent, "c").path("Output").asText().equals("reaped\n"));
+            await().until(() -> check(agent, "c").path("Output").asString().equals("reaped\n"));
         }
     }
 
@@ -99,7 +99,7 @@ final class RuntimeIT {
                 .environment("REGISTRY_HEAP", heap)
                 .start()) {
             assertThat(agent.getJson("/v1/agent/metrics").path("Gauges"))
-                    .filteredOn(gauge -> gauge.path("Name").asText().endsWith("heap_max_bytes"))
+                    .filteredOn(gauge -> gauge.path("Name").asString().endsWith("heap_max_bytes"))
                     .singleElement()
                     .satisfies(gauge ->
                             assertThat(gauge.path("Value").asLong() >> 20).isBetween(mebibytes - 8, mebibytes));
@@ -164,12 +164,12 @@ final class RuntimeIT {
                 AgentProcess agent = checker.start()) {
             await().untilAsserted(() -> {
                 // The last three checks have no server. They only have to run.
-                assertThat(agent.getJson("/v1/agent/checks").findValuesAsText("Output"))
+                assertThat(agent.getJson("/v1/agent/checks").findValuesAsString("Output"))
                         .hasSize(6)
                         .doesNotContain("");
                 for (String name : List.of("http", "h2ping", "tcp")) {
                     JsonNode check = check(agent, name);
-                    assertThat(check.path("Status").asText()).as("%s", check).isEqualTo(status);
+                    assertThat(check.path("Status").asString()).as("%s", check).isEqualTo(status);
                 }
             });
             assertThat(agent.log()).doesNotContain("[ERROR]");
@@ -199,7 +199,7 @@ final class RuntimeIT {
                 .start()) {
             await().until(
                             () -> check(agent, "c"),
-                            check -> check.path("Status").asText().equals("passing"));
+                            check -> check.path("Status").asString().equals("passing"));
         }
     }
 

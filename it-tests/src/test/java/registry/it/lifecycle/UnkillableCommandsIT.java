@@ -5,7 +5,6 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static org.junit.jupiter.api.parallel.ExecutionMode.CONCURRENT;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,6 +27,7 @@ import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Ports;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests commands that hang and cannot be killed. They switch to another user, and their parent lacks {@code CAP_KILL},
@@ -161,7 +161,7 @@ final class UnkillableCommandsIT {
             register(agent, "short", script, "1s", 3);
             awaitStatus(agent, "short", "critical");
             for (String id : List.of("file", "untouched")) {
-                assertThat(check(agent, id).path("Status").asText())
+                assertThat(check(agent, id).path("Status").asString())
                         .as(output(agent, id))
                         .isEqualTo("passing");
             }
@@ -170,7 +170,7 @@ final class UnkillableCommandsIT {
             var minutes = new AtomicInteger(11);
             await().pollInterval(Duration.ofMillis(500)).until(() -> {
                 reloadFileCheck(agent, script, minutes.incrementAndGet() + "m");
-                return check(agent, "during-reloads").path("Status").asText().equals("critical");
+                return check(agent, "during-reloads").path("Status").asString().equals("critical");
             });
             assertThat(command.pids()).hasSize(1);
 
@@ -296,11 +296,11 @@ final class UnkillableCommandsIT {
     }
 
     private static String output(AgentProcess agent, String id) throws Exception {
-        return check(agent, id).path("Output").asText();
+        return check(agent, id).path("Output").asString();
     }
 
     private static void awaitStatus(AgentProcess agent, String id, String status) {
         await().untilAsserted(() ->
-                assertThat(check(agent, id).path("Status").asText()).as(id).isEqualTo(status));
+                assertThat(check(agent, id).path("Status").asString()).as(id).isEqualTo(status));
     }
 }

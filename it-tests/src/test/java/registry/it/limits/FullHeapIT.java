@@ -3,7 +3,6 @@ package registry.it.limits;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -22,6 +21,7 @@ import registry.common.client.RegistryClient;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Verifies that servers reject new data before their heap is exhausted, and can load all accepted data after a restart.
@@ -113,15 +113,14 @@ final class FullHeapIT {
                 }
             }
             var results = JSON.readTree(agent.get("/v1/agent/checks").body());
-            assertThat(results.findValuesAsText("Status")).containsOnly("passing");
-            assertThat(results.findValuesAsText("Output"))
+            assertThat(results.findValuesAsString("Status")).containsOnly("passing");
+            assertThat(results.findValuesAsString("Output"))
                     .anyMatch(output -> output.length() > 4_000)
                     .anyMatch(output -> output.length() < 1_000);
 
             agent.kill();
             agent.restart();
-            assertThat(JSON.readTree(agent.get("/v1/agent/services").body()).fieldNames())
-                    .toIterable()
+            assertThat(JSON.readTree(agent.get("/v1/agent/services").body()).propertyNames())
                     .containsExactlyInAnyOrderElementsOf(accepted);
             agent.put("/v1/agent/check/warn/service:s0:1", "");
             await().until(() -> agent.get("/v1/health/checks/s0").text().contains("warning"));

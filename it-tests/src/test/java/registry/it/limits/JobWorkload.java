@@ -2,7 +2,6 @@ package registry.it.limits;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -14,6 +13,7 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient.Response;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Short-lived jobs, as Nomad and Vault create them. Each job has its own policy, token, services, node, key and
@@ -66,7 +66,7 @@ final class JobWorkload {
                         """.formatted(name));
         JsonNode token = agent.putJson(
                 "/v1/acl/token", "{\"Policies\": [{\"Name\": \"jobs\"}, {\"Name\": \"%s\"}]}".formatted(name));
-        String secret = token.path("SecretID").asText();
+        String secret = token.path("SecretID").asString();
         String tag = number % JOBS_PER_PUBLISHED == 0 ? PUBLISHED_TAG : "private";
         send(agent, secret, "PUT /v1/agent/service/register", """
                 {"Name": "%s", "Tags": ["%s"], "Port": 1, "Check": {"TTL": "1h", "Status": "passing"}}
@@ -90,9 +90,9 @@ final class JobWorkload {
                 name,
                 agent,
                 policy,
-                token.path("AccessorID").asText(),
+                token.path("AccessorID").asString(),
                 secret,
-                Json.tree(query.body()).path("ID").asText());
+                Json.tree(query.body()).path("ID").asString());
     }
 
     private static void stop(Job job) throws IOException, InterruptedException {
@@ -118,7 +118,7 @@ final class JobWorkload {
 
     private static String createPolicy(Node agent, String name, String rules) throws IOException, InterruptedException {
         String body = Json.mapper().writeValueAsString(Map.of("Name", name, "Rules", rules));
-        return agent.putJson("/v1/acl/policy", body).path("ID").asText();
+        return agent.putJson("/v1/acl/policy", body).path("ID").asString();
     }
 
     private static Response send(Node agent, String secret, String request, String body)

@@ -165,7 +165,7 @@ final class LongRunIT {
                                   {"TemplateName": "builtin/registry-haproxy", "TemplateVariables": {"Name": "c2"}}]}
                                 """)
                 .path("SecretID")
-                .asText();
+                .asString();
         Path configFile = Files.writeString(tempDir.resolve("haproxy.yaml"), """
                         agents: [%s]
                         data_dir: data

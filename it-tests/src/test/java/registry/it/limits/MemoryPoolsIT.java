@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -22,6 +21,7 @@ import registry.common.client.RegistryClient;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Fills each memory budget of a leader and a client agent, and then all budgets together, with a small heap. Both
@@ -152,8 +152,8 @@ final class MemoryPoolsIT {
     private String raftStat(String name) throws Exception {
         JsonNode value =
                 Json.tree(get(leader, "/v1/agent/self").getBytes(UTF_8)).at("/Stats/raft/" + name);
-        assertThat(value.asText()).as(name).isNotEmpty();
-        return value.asText();
+        assertThat(value.asString()).as(name).isNotEmpty();
+        return value.asString();
     }
 
     private static void register(Node agent, String name, List<?> checks) throws Exception {

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.time.Duration;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Tag;
@@ -14,6 +13,7 @@ import registry.common.client.RegistryClient;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Fills, empties, restores and restarts three servers whose heaps differ by a factor of up to 32, with each server as
@@ -91,7 +91,7 @@ final class UnequalHeapsIT {
         String id = new ObjectMapper()
                 .readTree(to.client().get("/v1/agent/self", TIMEOUT).body())
                 .at("/Config/NodeID")
-                .asText();
+                .asString();
         await().ignoreExceptions().until(() -> {
             String path = "/v1/operator/raft/transfer-leader?id=" + id;
             if (cluster.awaitLeader() != to) {

@@ -145,7 +145,7 @@ final class AdmissionIT {
     private static String access(AgentProcess server, Callable<Socket> connect) throws Exception {
         String cluster = Json.tree(server.get("/v1/agent/self").body())
                 .at("/Stats/raft/cluster_id")
-                .asText();
+                .asString();
         if (isAdmitted(connect, RAFT_PROTOCOL, cluster)) {
             return "server";
         }

@@ -3,9 +3,9 @@ package registry.it.security;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import org.junit.jupiter.api.Test;
 import registry.it.fixture.AgentProcess;
+import tools.jackson.databind.JsonNode;
 
 /** Tests that an agent applies ACLs to the alias checks that it restores at startup. */
 final class AliasPermissionsIT {
@@ -19,7 +19,7 @@ final class AliasPermissionsIT {
                     {"Name": "web", "Rules": "service \\"web\\" { policy = \\"write\\" }"}
                     """);
             JsonNode token = agent.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"web\"}]}");
-            registerAlias(agent, "web", token.path("SecretID").asText());
+            registerAlias(agent, "web", token.path("SecretID").asString());
             registerAlias(agent, "admin", "root");
 
             agent.kill();
@@ -27,9 +27,9 @@ final class AliasPermissionsIT {
 
             JsonNode checks = await().until(
                             () -> agent.getJson("/v1/agent/checks"),
-                            all -> all.at("/service:admin/Output").asText().endsWith("password"));
-            assertThat(checks.findValuesAsText("Status")).containsOnly("warning");
-            assertThat(checks.at("/service:web/Output").asText())
+                            all -> all.at("/service:admin/Output").asString().endsWith("password"));
+            assertThat(checks.findValuesAsString("Status")).containsOnly("warning");
+            assertThat(checks.at("/service:web/Output").asString())
                     .contains("no permission")
                     .doesNotContain("password");
             assertThat(agent.log()).doesNotContain("check is now critical");

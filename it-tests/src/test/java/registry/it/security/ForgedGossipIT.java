@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.net.Socket;
 import java.time.Duration;
@@ -17,6 +16,7 @@ import registry.api.json.Json;
 import registry.common.util.ByteArrays;
 import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
+import tools.jackson.databind.JsonNode;
 
 /** Sends forged gossip records to real agents. Gossip alone must not redirect or stop requests. */
 final class ForgedGossipIT {
@@ -45,10 +45,10 @@ final class ForgedGossipIT {
                         .start()) {
             await().until(() -> writes(client));
             JsonNode self = server.getJson("/v1/agent/self");
-            String nodeId = self.at("/Config/NodeID").asText();
+            String nodeId = self.at("/Config/NodeID").asString();
             Map<String, String> metadata = Map.of(
-                    "raft_id", self.at("/Stats/raft/raft_id").asText(),
-                    "cluster_id", self.at("/Stats/raft/cluster_id").asText(),
+                    "raft_id", self.at("/Stats/raft/raft_id").asString(),
+                    "cluster_id", self.at("/Stats/raft/cluster_id").asString(),
                     "heap", "1 full");
             long farFuture =
                     System.currentTimeMillis() + Duration.ofDays(300_000).toMillis();

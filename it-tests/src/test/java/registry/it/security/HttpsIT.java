@@ -132,7 +132,7 @@ final class HttpsIT {
         }
         try (AgentProcess agent = setup.start()) {
             Callable<String> output =
-                    () -> agent.getJson("/v1/agent/checks").at("/c/Output").asText();
+                    () -> agent.getJson("/v1/agent/checks").at("/c/Output").asString();
             await().until(output, text -> text.contains("the system has no CA certificates"));
 
             Files.setPosixFilePermissions(bundle, Set.of(PosixFilePermission.OWNER_READ));

@@ -89,7 +89,7 @@ final class ProtectedNodeIT {
             awaitFullSync(server, replacement);
             String session = server.putJson("/v1/session/create", "{\"Node\": \"c1\"}")
                     .path("ID")
-                    .asText();
+                    .asString();
 
             cluster.heal();
             awaitLog(old, "this agent keeps running");

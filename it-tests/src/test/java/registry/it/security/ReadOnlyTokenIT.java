@@ -3,7 +3,6 @@ package registry.it.security;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +21,7 @@ import registry.it.fixture.Certificates;
 import registry.it.fixture.OpenApi;
 import registry.it.fixture.OpenApi.Operation;
 import registry.testsupport.Waits;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests "What a read-only token reveals" in docs/concepts/security.md. The test gives an agent every kind of
@@ -153,7 +153,7 @@ final class ReadOnlyTokenIT {
             assertThat(agent.get("/v1/health/summary").text())
                     .contains("Failed to register service denied", "notifications are not delivered");
             for (String service : List.of("web", "api")) {
-                assertThat(agent.getJson("/v1/health/checks/" + service).findValuesAsText("Output"))
+                assertThat(agent.getJson("/v1/health/checks/" + service).findValuesAsString("Output"))
                         .hasSize(6)
                         .doesNotContain("");
             }
@@ -164,11 +164,11 @@ final class ReadOnlyTokenIT {
     private static Map<String, String> readEverything(AgentProcess agent) throws Exception {
         String reader = agent.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"builtin/global-read-only\"}]}")
                 .path("SecretID")
-                .asText();
+                .asString();
         var names = new ArrayList<>(List.of("web", "api", "any"));
-        names.add(agent.getJson("/v1/agent/self").at("/Config/NodeName").asText());
-        names.addAll(agent.getJson("/v1/acl/tokens").findValuesAsText("AccessorID"));
-        names.addAll(agent.getJson("/v1/query").findValuesAsText("ID"));
+        names.add(agent.getJson("/v1/agent/self").at("/Config/NodeName").asString());
+        names.addAll(agent.getJson("/v1/acl/tokens").findValuesAsString("AccessorID"));
+        names.addAll(agent.getJson("/v1/query").findValuesAsString("ID"));
         var targets = new ArrayList<>(List.of("/ui/", "/v1/agent/metrics?format=prometheus"));
         names.forEach(name -> targets.add("/v1/acl/token/" + name + "?expanded"));
         for (Operation operation : OpenApi.read(Path.of("..")).operations()) {
@@ -194,12 +194,12 @@ final class ReadOnlyTokenIT {
     private static List<String> queries(Operation operation) {
         Stream<String> flags = operation.parameters().stream()
                 .filter(ReadOnlyTokenIT::isFlag)
-                .map(parameter -> "?" + parameter.path("name").asText() + "=true");
+                .map(parameter -> "?" + parameter.path("name").asString() + "=true");
         return Stream.concat(Stream.of(""), flags).toList();
     }
 
     private static boolean isFlag(JsonNode parameter) {
         return parameter.path("allowEmptyValue").asBoolean()
-                && !parameter.path("name").asText().matches("stale|consistent|cached|pretty");
+                && !parameter.path("name").asString().matches("stale|consistent|cached|pretty");
     }
 }

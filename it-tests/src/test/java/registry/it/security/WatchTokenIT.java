@@ -140,7 +140,7 @@ final class WatchTokenIT {
         Path calls = directory.resolve(watch);
         await().until(() -> Files.readAllLines(calls).size() >= tokens.length);
         assertThat(Files.readAllLines(calls))
-                .map(line -> Json.tree(line.getBytes(UTF_8)).findValuesAsText("Key"))
+                .map(line -> Json.tree(line.getBytes(UTF_8)).findValuesAsString("Key"))
                 .isEqualTo(
                         Stream.of(tokens).map(name -> List.of("tokens/" + name)).toList());
     }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -30,6 +29,7 @@ import registry.it.fixture.Launcher;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
 import registry.it.fixture.Soak;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Tests that a node with a damaged database recovers all of its state from the rest of the cluster. Also tests the
@@ -177,7 +177,7 @@ final class DamagedDatabaseIT {
             background.assertUnaffected();
             assertThat(JSON.readTree(text(victim, "/v1/agent/checks"))
                             .at("/beat/Status")
-                            .asText())
+                            .asString())
                     .isEqualTo("critical");
             if (damage != Damage.MANIFEST_CUT) {
                 // A truncated manifest may still be usable, so the agent does not always repair the

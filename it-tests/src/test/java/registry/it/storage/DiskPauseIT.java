@@ -70,7 +70,7 @@ final class DiskPauseIT {
                 await().until(() -> Files.readString(output).contains("started"));
                 String abandoned = client.putJson("/v1/session/create", "{\"TTL\":\"10s\"}")
                         .path("ID")
-                        .asText();
+                        .asString();
 
                 cluster.servers().forEach(Node::hangDisk);
                 try {

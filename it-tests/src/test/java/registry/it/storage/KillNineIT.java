@@ -3,8 +3,6 @@ package registry.it.storage;
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -17,6 +15,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Soak;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /** Kills an agent under heavy registration load and verifies that every acknowledged write survives the restart. */
 final class KillNineIT {
@@ -110,11 +110,11 @@ final class KillNineIT {
         JSON.readTree(agent.get("/v1/health/node/n1").text()).forEach(all::add);
         for (String id : ids) {
             for (JsonNode check : all) {
-                if (check.path("CheckID").asText().equals(id)) {
+                if (check.path("CheckID").asString().equals(id)) {
                     states.put(
                             id,
                             new CheckState(
-                                    check.path("Status").asText(),
+                                    check.path("Status").asString(),
                                     check.path("ModifyIndex").asLong()));
                 }
             }

@@ -1,7 +1,5 @@
 package registry.it.storage;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -15,6 +13,8 @@ import java.util.concurrent.locks.LockSupport;
 import org.awaitility.Awaitility;
 import registry.common.client.RegistryClient;
 import registry.it.fixture.AgentProcess;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * A load generator that writes from several threads as fast as the agent responds, and records the acknowledged writes.
@@ -115,19 +115,19 @@ final class RegistrationLoad implements AutoCloseable {
     private Map<String, Integer> present() throws IOException, InterruptedException {
         var present = new ConcurrentHashMap<String, Integer>();
         for (JsonNode pair : read("/v1/kv/load/?recurse")) {
-            String key = pair.get("Key").asText();
+            String key = pair.get("Key").asString();
             String value = new String(
-                    java.util.Base64.getDecoder().decode(pair.get("Value").asText()), StandardCharsets.UTF_8);
+                    java.util.Base64.getDecoder().decode(pair.get("Value").asString()), StandardCharsets.UTF_8);
             present.put("kv/" + key.substring("load/".length()), Integer.parseInt(value));
         }
         for (JsonNode instance : read("/v1/catalog/service/load")) {
             present.put(
-                    "catalog/" + instance.get("ServiceID").asText(),
+                    "catalog/" + instance.get("ServiceID").asString(),
                     instance.get("ServiceMeta").get("number").asInt());
         }
         JsonNode local = read("/v1/agent/services");
         for (JsonNode instance : read("/v1/catalog/service/local")) {
-            String id = instance.get("ServiceID").asText();
+            String id = instance.get("ServiceID").asString();
             if (local.has(id)) {
                 present.put(
                         "local/" + id, instance.get("ServiceMeta").get("number").asInt());

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -31,6 +30,7 @@ import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Browser;
 import registry.it.fixture.Launcher;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Runs the commands that the web UI, {@code status} and {@code why} suggest in a shell. Each must make the change that
@@ -183,7 +183,7 @@ final class SuggestedCommandsIT {
     @Test
     void removesReportAndDestroysSession() throws Exception {
         String key = "registry-haproxy/" + SHELL_SYNTAX + "/" + URL_SYNTAX;
-        String session = dc1.putJson("/v1/session/create", "{}").path("ID").asText();
+        String session = dc1.putJson("/v1/session/create", "{}").path("ID").asString();
         dc1.put("/v1/kv/" + encode(key) + "?acquire=" + session, "{}");
         dc1.put("/v1/kv/" + encode(key) + "?release=" + session, "{}");
 
@@ -327,7 +327,7 @@ final class SuggestedCommandsIT {
                 put(agent, path, Map.of(nameField, id));
                 List<JsonNode> others = agent.getJson("/v1/acl/" + plural)
                         .valueStream()
-                        .filter(each -> !each.path(field).asText().equals(id))
+                        .filter(each -> !each.path(field).asString().equals(id))
                         .toList();
 
                 open(agent, "#/acls/" + plural + "/" + id);
@@ -353,7 +353,7 @@ final class SuggestedCommandsIT {
     /** Returns the text that the copy button in an element would copy. */
     private static String shownCommand(String selector) {
         String text = "document.querySelector('%s .copyable code')?.textContent".formatted(selector);
-        return await().until(() -> browser.value(text).asText(""), command -> !command.isEmpty());
+        return await().until(() -> browser.value(text).asString(""), command -> !command.isEmpty());
     }
 
     /** Runs {@code registry ARGUMENTS}, and returns the first command of a kind that it suggests. */
@@ -406,8 +406,8 @@ final class SuggestedCommandsIT {
         List<String> lines = new ArrayList<>();
         for (JsonNode pair : Json.tree(agent.get("/v1/kv/?recurse").body())) {
             String value =
-                    new String(Base64.getDecoder().decode(pair.path("Value").asText("")), UTF_8);
-            lines.add("key " + pair.path("Key").asText() + "=" + value);
+                    new String(Base64.getDecoder().decode(pair.path("Value").asString("")), UTF_8);
+            lines.add("key " + pair.path("Key").asString() + "=" + value);
         }
         agent.getJson("/v1/session/list").forEach(each -> lines.add("session " + text(each, "ID")));
         for (JsonNode node : agent.getJson("/v1/internal/ui/nodes")) {
@@ -428,7 +428,7 @@ final class SuggestedCommandsIT {
     }
 
     private static String text(JsonNode object, String field) {
-        return object.path(field).asText();
+        return object.path(field).asString();
     }
 
     private static void registerExternal(AgentProcess agent, String node) throws Exception {

@@ -2,7 +2,6 @@ package registry.it.ui;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -18,6 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Browser;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests the web UI in Chromium against an agent with default-deny ACLs. The tests cover signing in, lists that are
@@ -79,7 +79,7 @@ final class UiAclIT {
     void signsInAndOutDuringOutage() {
         open("", "#/");
         browser.awaitText("h1", "Sign in");
-        assertThat(browser.value("document.querySelector('form a').href").asText())
+        assertThat(browser.value("document.querySelector('form a').href").asString())
                 .isEqualTo("https://example.org/docs/guides/acl-tokens.html");
 
         browser.fill("[name=token]", "wrong");
@@ -120,7 +120,7 @@ final class UiAclIT {
         browser.press("Enter");
         browser.awaitText(".identity", "Initial Management Token");
         String stored = "JSON.stringify([sessionStorage, localStorage, document.cookie, name])";
-        assertThat(browser.value(stored).asText()).isNotEmpty().doesNotContain(MANAGEMENT_TOKEN);
+        assertThat(browser.value(stored).asString()).isNotEmpty().doesNotContain(MANAGEMENT_TOKEN);
 
         reload();
         browser.awaitText(".identity", "Initial Management Token");
@@ -143,7 +143,7 @@ final class UiAclIT {
                 tab.awaitText(".name-cell", "payment");
             }
             assertThat(second.value("JSON.stringify(localStorage) + document.cookie")
-                            .asText())
+                            .asString())
                     .isEqualTo("{}");
             // This tab keeps its session storage, but runs no script during the sign-out.
             unloaded.open("http://" + agent.http() + "/v1/status/leader");
@@ -165,7 +165,7 @@ final class UiAclIT {
     @Test
     void doesNotPresentFilteredListsAsCompleteOrEmpty() throws Exception {
         JsonNode token = agent.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"reader\"}]}");
-        open(token.path("SecretID").asText(), "#/");
+        open(token.path("SecretID").asString(), "#/");
         browser.awaitText("h1", "Cluster health is unknown");
         assertThat(browser.texts(".total-value")).startsWith("0", "0", "1");
 
@@ -222,7 +222,7 @@ final class UiAclIT {
                 .contains("\"Rules\":\"# second\"", "\"Datacenters\":[\"dc1\",\"dc2\"]");
 
         delete("policy");
-        assertThat(agent.getJson("/v1/acl/policies").findValuesAsText("Name")).doesNotContain("created");
+        assertThat(agent.getJson("/v1/acl/policies").findValuesAsString("Name")).doesNotContain("created");
     }
 
     @Test
@@ -240,12 +240,12 @@ final class UiAclIT {
         browser.click("button", "Remove");
         save("Saved");
         JsonNode role = agent.getJson("/v1/acl/role/name/deployer");
-        assertThat(role.at("/Policies/0/Name").asText()).isEqualTo("reader");
-        assertThat(role.at("/TemplatedPolicies/0/TemplateName").asText()).isEqualTo("builtin/dns");
+        assertThat(role.at("/Policies/0/Name").asString()).isEqualTo("reader");
+        assertThat(role.at("/TemplatedPolicies/0/TemplateName").asString()).isEqualTo("builtin/dns");
         assertThat(role.path("NodeIdentities")).isEmpty();
 
         delete("role");
-        assertThat(agent.getJson("/v1/acl/roles").findValuesAsText("Name")).doesNotContain("deployer");
+        assertThat(agent.getJson("/v1/acl/roles").findValuesAsString("Name")).doesNotContain("deployer");
     }
 
     @Test
@@ -272,8 +272,8 @@ final class UiAclIT {
         assertThat(token.toString())
                 .contains("\"Local\":true", "\"Name\":\"ops\"", "{\"ServiceName\":\"web\",\"Datacenters\":[\"dc1\"]}");
         assertThat(Duration.between(
-                        Instant.parse(token.path("CreateTime").asText()),
-                        Instant.parse(token.path("ExpirationTime").asText())))
+                        Instant.parse(token.path("CreateTime").asString()),
+                        Instant.parse(token.path("ExpirationTime").asString())))
                 .hasHours(2);
         browser.click(".identity a", "");
         browser.click("dialog button", "Leave");
@@ -287,7 +287,7 @@ final class UiAclIT {
         assertThat(agent.getJson("/v1/acl/token/" + accessorId).path("Roles")).isEmpty();
 
         delete("token");
-        assertThat(agent.getJson("/v1/acl/tokens").findValuesAsText("AccessorID"))
+        assertThat(agent.getJson("/v1/acl/tokens").findValuesAsString("AccessorID"))
                 .doesNotContain(accessorId);
     }
 
@@ -299,7 +299,7 @@ final class UiAclIT {
                     """)
     void savesOnlyEditedFields(String kind, String plural, String idField, String fields) throws Exception {
         String body = "{\"Description\": \"before\", %s}".formatted(fields.replace("GRANTS", ALL_GRANTS));
-        String id = agent.putJson("/v1/acl/" + kind, body).path(idField).asText();
+        String id = agent.putJson("/v1/acl/" + kind, body).path(idField).asString();
         String path = "/v1/acl/" + kind + "/" + id;
         JsonNode original = agent.getJson(path);
         open(MANAGEMENT_TOKEN, "#/acls/" + plural + "/" + id);
@@ -322,14 +322,15 @@ final class UiAclIT {
         String policy = "{\"Name\": \"shared\", \"Description\": \"%s\", \"Rules\": \"%s\"}";
         String id = agent.putJson("/v1/acl/policy", policy.formatted("original", "# original"))
                 .path("ID")
-                .asText();
+                .asString();
         open(MANAGEMENT_TOKEN, "#/acls/policies/" + id);
         browser.fill("[name=rules]", "# mine");
 
         agent.putJson("/v1/acl/policy/" + id, policy.formatted("theirs", "# theirs"));
         browser.value("document.querySelector('form').requestSubmit()");
         browser.awaitText("[role=alert]", "Rules: # theirs");
-        assertThat(agent.getJson("/v1/acl/policy/" + id).path("Rules").asText()).isEqualTo("# theirs");
+        assertThat(agent.getJson("/v1/acl/policy/" + id).path("Rules").asString())
+                .isEqualTo("# theirs");
         browser.click("button", "Keep my changes");
         save("Saved");
 

@@ -421,8 +421,8 @@ final class UiEditingIT {
         browser.awaitText(".properties", "Never");
 
         assertThat(agent.getJson("/v1/acl/tokens"))
-                .filteredOn(token -> token.path("Description").asText().equals("only once"))
-                .map(token -> token.path("SecretID").asText())
+                .filteredOn(token -> token.path("Description").asString().equals("only once"))
+                .map(token -> token.path("SecretID").asString())
                 .isEqualTo(browser.texts(".secret code"));
         browser.value("location.hash = '#/nodes'");
         browser.click("dialog button", "Stay on this page");
@@ -459,7 +459,7 @@ final class UiEditingIT {
         agent.send("DELETE", "/v1/acl/policy/" + deleted, "");
         browser.click("button", "Create role");
 
-        await().untilAsserted(() -> assertThat(agent.getJson("/v1/acl/roles").findValuesAsText("Name"))
+        await().untilAsserted(() -> assertThat(agent.getJson("/v1/acl/roles").findValuesAsString("Name"))
                 .containsExactlyInAnyOrder("linked", "kept"));
         browser.awaitText("h1", "Access control");
     }
@@ -467,7 +467,7 @@ final class UiEditingIT {
     private static String createPolicy(String name) throws Exception {
         return agent.putJson("/v1/acl/policy", "{\"Name\": \"%s\"}".formatted(name))
                 .path("ID")
-                .asText();
+                .asString();
     }
 
     private static String createSession(String definition) throws Exception {

@@ -409,7 +409,7 @@ final class UiIT {
         browser.press("Escape", "Escape");
         browser.click("dialog button", "Keep editing");
         browser.awaitTrue("location.hash === '#/key/draft' && !document.querySelector('dialog')");
-        assertThat(browser.value("document.querySelector('textarea').value").asText())
+        assertThat(browser.value("document.querySelector('textarea').value").asString())
                 .isEqualTo("unsaved");
 
         browser.click("header a", "Nodes");
@@ -499,7 +499,7 @@ final class UiIT {
     /** The UI must tolerate malformed reports, because any client with write access to the KV prefix can store one. */
     @Test
     void toleratesMalformedHaproxyReports() throws Exception {
-        String session = agent.putJson("/v1/session/create", "{}").path("ID").asText();
+        String session = agent.putJson("/v1/session/create", "{}").path("ID").asString();
         agent.put("/v1/kv/registry-haproxy/copied/x", "{}");
         agent.put("/v1/kv/registry-haproxy/bad/text?acquire=" + session, "no json");
         agent.put("/v1/kv/registry-haproxy/bad/null?acquire=" + session, "null");

@@ -3,8 +3,6 @@ package registry.it.ui;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -18,6 +16,8 @@ import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Browser;
 import registry.it.fixture.Cluster;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.StringNode;
 
 /** Tests that all tabs of the web UI show what the current token may see, in the selected datacenter. */
 final class UiIdentityIT {
@@ -173,9 +173,9 @@ final class UiIdentityIT {
         browser.value("location.hash = '#/key/not-yet-saved'");
         browser.fill("textarea", "my draft");
 
-        agent.send("DELETE", "/v1/acl/token/" + writer.path("AccessorID").asText(), "");
+        agent.send("DELETE", "/v1/acl/token/" + writer.path("AccessorID").asString(), "");
         browser.awaitText(".sign-in", "Your token has expired or was deleted");
-        signIn(browser, createToken("outsider", READ_CATALOG).path("SecretID").asText());
+        signIn(browser, createToken("outsider", READ_CATALOG).path("SecretID").asString());
         browser.awaitText(".notice", "Permission denied");
         assertThat(browser.texts("textarea")).isEmpty();
 
@@ -273,7 +273,7 @@ final class UiIdentityIT {
 
     /** Creates a token and a policy for it, both with the given name. */
     private static JsonNode createToken(String name, String rules) throws Exception {
-        agent.putJson("/v1/acl/policy", "{\"Name\": \"%s\", \"Rules\": %s}".formatted(name, new TextNode(rules)));
+        agent.putJson("/v1/acl/policy", "{\"Name\": \"%s\", \"Rules\": %s}".formatted(name, new StringNode(rules)));
         return agent.putJson(
                 "/v1/acl/token", "{\"Description\": \"%1$s\", \"Policies\": [{\"Name\": \"%1$s\"}]}".formatted(name));
     }
@@ -281,8 +281,8 @@ final class UiIdentityIT {
     private static void setRules(JsonNode token, String rules) throws Exception {
         JsonNode policy = token.at("/Policies/0");
         agent.putJson(
-                "/v1/acl/policy/" + policy.path("ID").asText(),
-                "{\"Name\": %s, \"Rules\": %s}".formatted(policy.path("Name"), new TextNode(rules)));
+                "/v1/acl/policy/" + policy.path("ID").asString(),
+                "{\"Name\": %s, \"Rules\": %s}".formatted(policy.path("Name"), new StringNode(rules)));
     }
 
     private static Browser newTab(String fragment) throws Exception {
@@ -293,7 +293,7 @@ final class UiIdentityIT {
 
     private static void switchTo(Browser tab, JsonNode token) {
         tab.click(".identity a", "");
-        signIn(tab, token.path("SecretID").asText());
+        signIn(tab, token.path("SecretID").asString());
     }
 
     private static void signIn(Browser tab, String secret) {
@@ -303,6 +303,6 @@ final class UiIdentityIT {
     }
 
     private static void awaitValue(Browser tab, String value) {
-        tab.awaitTrue("document.querySelector('textarea')?.value === " + new TextNode(value));
+        tab.awaitTrue("document.querySelector('textarea')?.value === " + new StringNode(value));
     }
 }

@@ -2,8 +2,6 @@ package registry.it.ui;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
@@ -29,6 +27,8 @@ import registry.api.HealthSummary.Totals;
 import registry.api.json.Json;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Browser;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Tests how the web UI displays the health summary. One agent cannot have every kind of problem, so some tests replace
@@ -79,7 +79,7 @@ final class UiProblemsIT {
         List<Problem> problems = Stream.of(Kind.values())
                 .map(kind -> problem(kind, hasOptionalFields))
                 .toList();
-        String session = agent.putJson("/v1/session/create", "{}").path("ID").asText();
+        String session = agent.putJson("/v1/session/create", "{}").path("ID").asString();
         agent.putJson("/v1/kv/registry-haproxy/n1/" + session + "?acquire=" + session, "{\"inSync\": true}");
         replaceSummary(summary(true, problems));
 
@@ -228,12 +228,12 @@ final class UiProblemsIT {
         String bar = "document.querySelector('.bars .critical')";
         browser.awaitTrue(bar + " !== null");
         String fill = "getComputedStyle(%s).fill".formatted(bar);
-        String red = browser.value(fill).asText();
+        String red = browser.value(fill).asString();
 
         replaceSummary(summary(false, List.of(problem(Kind.NO_LEADER, true))));
 
         browser.awaitText("[role=alert]", "Look: here");
-        assertThat(browser.value(fill).asText()).startsWith("rgb").isEqualTo(red);
+        assertThat(browser.value(fill).asString()).startsWith("rgb").isEqualTo(red);
         assertThat(browser.texts("button.destructive")).isEmpty();
         agent.putJson("/v1/catalog/deregister", "{\"Node\": \"far\", \"ServiceID\": \"queue\"}");
         agent.putJson("/v1/catalog/deregister", "{\"Node\": \"far\"}");
@@ -320,7 +320,7 @@ final class UiProblemsIT {
 
     private static String color(String selector) {
         String expression = "getComputedStyle(document.querySelector('%s')).color";
-        String color = browser.value(expression.formatted(selector)).asText();
+        String color = browser.value(expression.formatted(selector)).asString();
         assertThat(color).as("color of %s", selector).startsWith("rgb");
         return color;
     }

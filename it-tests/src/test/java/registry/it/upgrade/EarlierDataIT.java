@@ -4,9 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -19,6 +16,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Tests that the current version opens data directories from earlier versions without losing data. Each fixture under
@@ -101,10 +101,10 @@ final class EarlierDataIT {
             }
         } else if (recorded.isArray() && !key.isEmpty()) {
             for (JsonNode row : recorded) {
-                String id = row.get(key).asText();
+                String id = row.get(key).asString();
                 JsonNode match = null;
                 for (JsonNode candidate : current) {
-                    match = candidate.get(key).asText().equals(id) ? candidate : match;
+                    match = candidate.get(key).asString().equals(id) ? candidate : match;
                 }
                 assertThat(match).as("%s contains %s", path, id).isNotNull();
                 assertPreserved(path + "/" + id, row, match, "");
@@ -127,13 +127,13 @@ final class EarlierDataIT {
                 .start()) {
             await().untilAsserted(() -> assertThat(agent.getJson("/v1/acl/policy/" + READ_ONLY_POLICY)
                             .path("Rules")
-                            .asText())
+                            .asString())
                     .contains("operator")
                     .doesNotContain("keyring"));
             for (var read : READS.entrySet()) {
                 JsonNode recorded = recordedResponse(version, read.getKey().replaceAll("[/?]", "_"));
                 for (JsonNode row : recorded) {
-                    if (row.path("ID").asText().equals(READ_ONLY_POLICY)) {
+                    if (row.path("ID").asString().equals(READ_ONLY_POLICY)) {
                         // The leader updates the rules of this built-in policy.
                         ((ObjectNode) row).remove(List.of("Hash", "ModifyIndex"));
                     }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.FileSystem;
 import java.nio.file.FileSystems;
@@ -24,6 +23,7 @@ import registry.api.json.Json;
 import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests upgrades and rollbacks in a cluster that runs two builds. The older build is this distribution. The newer build
@@ -138,7 +138,7 @@ final class FeatureLevelIT {
         await().ignoreExceptions().until(() -> {
             String configuration = server.get("/v1/operator/raft/configuration").text();
             for (JsonNode peer : Json.tree(configuration.getBytes(UTF_8)).path("Servers")) {
-                if (peer.path("Node").asText().equals(name)) {
+                if (peer.path("Node").asString().equals(name)) {
                     if (peer.path("Leader").asBoolean()) {
                         return true;
                     }
@@ -146,7 +146,7 @@ final class FeatureLevelIT {
                             "operator",
                             "raft",
                             "transfer-leader",
-                            "-id=" + peer.path("ID").asText());
+                            "-id=" + peer.path("ID").asString());
                 }
             }
             return false;

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -25,6 +24,7 @@ import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Node;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests that the current version works together with the previous release, during a rolling upgrade and across
@@ -118,8 +118,8 @@ final class RollingUpgradeIT {
                     .get("/v1/operator/raft/configuration", REQUEST_TIMEOUT)
                     .body();
             for (JsonNode peer : Json.tree(peers).path("Servers")) {
-                if (peer.path("Node").asText().equals(name)) {
-                    String id = "-id=" + peer.path("ID").asText();
+                if (peer.path("Node").asString().equals(name)) {
+                    String id = "-id=" + peer.path("ID").asString();
                     return peer.path("Leader").asBoolean()
                             || server.cli("operator", "raft", "transfer-leader", id)
                                             .exit()

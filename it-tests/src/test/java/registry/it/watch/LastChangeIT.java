@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.awaitWakeUp;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -27,6 +26,7 @@ import registry.it.fixture.NodeLogs;
 import registry.it.fixture.OpenApi;
 import registry.it.fixture.Soak;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests that after a burst of changes and then silence, every observer reaches the last change without the help of a
@@ -64,7 +64,7 @@ final class LastChangeIT {
 
         assertThat(OpenApi.read(Path.of("..")).operations())
                 .filteredOn(operation -> operation.parameters().stream()
-                        .anyMatch(parameter -> parameter.path("name").asText().equals("wait")))
+                        .anyMatch(parameter -> parameter.path("name").asString().equals("wait")))
                 .map(operation -> operation.path().replace("{key}", ".+").replaceAll("\\{.*?}", "[^/]+"))
                 .isNotEmpty()
                 .allMatch(route -> watched.stream().anyMatch(path -> path.matches(route)));
@@ -179,11 +179,11 @@ final class LastChangeIT {
         var granted = new AtomicInteger();
         awaitWakeUp().pollInterval(Duration.ofMillis(100)).untilAsserted(() -> {
             var policy = Map.of("Name", secret, "Rules", rulesForIdleKey(granted.incrementAndGet()));
-            site.put("acl/policy/" + token.at("/Policies/0/ID").asText(), policy);
+            site.put("acl/policy/" + token.at("/Policies/0/ID").asString(), policy);
             assertThat(watchers).noneMatch(watcher -> watcher.last().equals(initial));
         });
         for (Watcher watcher : watchers) {
-            assertThat(watcher.current().body().findValuesAsText("Key"))
+            assertThat(watcher.current().body().findValuesAsString("Key"))
                     .filteredOn(key -> key.contains("idle"))
                     .containsExactly("many/idle/" + granted);
         }
@@ -192,7 +192,7 @@ final class LastChangeIT {
         site.put("kv/many/live/0", ++version);
         awaitLastChange(site);
 
-        site.delete("acl/token/" + token.get("AccessorID").asText());
+        site.delete("acl/token/" + token.get("AccessorID").asString());
         awaitWakeUp()
                 .untilAsserted(() -> assertThat(watchers)
                         .allMatch(

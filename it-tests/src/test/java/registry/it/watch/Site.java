@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -24,6 +22,8 @@ import registry.it.fixture.Cluster;
 import registry.it.fixture.Dns;
 import registry.it.fixture.Node;
 import registry.it.haproxy.HaproxyEnvironment;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.MissingNode;
 
 /**
  * Three servers with ACLs, and a client agent with configured watches and HAProxy. A federated site also has a second
@@ -148,7 +148,7 @@ final class Site implements AutoCloseable {
         // With no healthy instance, HAProxy would keep the last ones.
         registerIdleInstance("external", "web", "web");
         String query = "{\"Name\": \"web\", \"Service\": {\"Service\": \"web\"}}";
-        queryId = Json.tree(write("POST", "query", query).body()).get("ID").asText();
+        queryId = Json.tree(write("POST", "query", query).body()).get("ID").asString();
     }
 
     private void registerIdleInstance(String node, String service, String id) {
@@ -214,7 +214,7 @@ final class Site implements AutoCloseable {
 
     String createSession(String name) {
         var session = Map.of("Name", name, "Node", "external", "NodeChecks", List.of());
-        return Json.tree(put("session/create", session).body()).get("ID").asText();
+        return Json.tree(put("session/create", session).body()).get("ID").asString();
     }
 
     /** Creates a token with a policy of its own, which is named after the secret. */
@@ -263,11 +263,11 @@ final class Site implements AutoCloseable {
 
     /** Asserts that the configured watches, DNS and HAProxy show the current data. */
     void assertBuiltInObserversAreCurrent() throws IOException {
-        assertThat(read("catalog/service/local").at("/0/ServiceTags/0").asText())
+        assertThat(read("catalog/service/local").at("/0/ServiceTags/0").asString())
                 .isEqualTo(localTag);
-        delivered.forEach((path, result) -> assertThat(result.findValuesAsText("ModifyIndex"))
+        delivered.forEach((path, result) -> assertThat(result.findValuesAsString("ModifyIndex"))
                 .as("configured watch of " + path)
-                .isEqualTo(read(path).findValuesAsText("ModifyIndex")));
+                .isEqualTo(read(path).findValuesAsString("ModifyIndex")));
         List<JsonNode> healthy = read("health/service/web?passing").findValues("Service");
         assertThat(haproxy.servingPorts("web"))
                 .as("HAProxy")
@@ -279,7 +279,7 @@ final class Site implements AutoCloseable {
                         .as("DNS of " + agent)
                         .map(Dns.ARecord::address)
                         .hasSameElementsAs(healthy.stream()
-                                .map(web -> web.get("Address").asText())
+                                .map(web -> web.get("Address").asString())
                                 .toList());
             }
         }
@@ -296,7 +296,7 @@ final class Site implements AutoCloseable {
 
     /** Transfers the leadership or kills the leader, and waits until all agents serve reads again. */
     void changeLeader(boolean kill) {
-        String address = read("status/leader").asText();
+        String address = read("status/leader").asString();
         if (kill) {
             Node leader = servers.stream()
                     .filter(server -> address.startsWith(server.address() + ":"))

@@ -1,9 +1,9 @@
 package registry.it.watch;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import tools.jackson.databind.JsonNode;
 
 /**
  * One kind of data, with a random change to it and the blocking queries that observe it.
@@ -129,7 +129,7 @@ record Topic(Change change, List<String> paths, int bursts) {
         JsonNode sessions = site.read("session/list");
         if (sessions.size() > random.nextInt(3)) {
             JsonNode session = sessions.get(random.nextInt(sessions.size()));
-            site.put("session/destroy/" + session.get("ID").asText(), Map.of());
+            site.put("session/destroy/" + session.get("ID").asString(), Map.of());
         } else {
             site.createSession("v" + version);
         }

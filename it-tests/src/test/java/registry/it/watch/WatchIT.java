@@ -6,8 +6,6 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,6 +21,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.SharedAgentExtension;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Tests {@code registry watch}. Without a handler, the command prints the current result and exits. With a handler, it
@@ -83,8 +83,8 @@ final class WatchIT {
         await().untilAsserted(() -> assertThat(lines(seen)).hasSize(3));
         String last = lines(seen).getLast();
         JsonNode pair = JSON.readTree(last.substring(last.indexOf(' ')));
-        assertThat(pair.get("Value").asText()).isEqualTo("dHdv");
-        assertThat(last).startsWith(pair.get("ModifyIndex").asText() + " ");
+        assertThat(pair.get("Value").asString()).isEqualTo("dHdv");
+        assertThat(last).startsWith(pair.get("ModifyIndex").asString() + " ");
         assertThat(watch.isAlive()).isTrue();
 
         watch.destroy();
@@ -134,7 +134,7 @@ final class WatchIT {
     /** Fires an event, and returns its ID once the agent lists it. */
     private String fireEvent() throws Exception {
         String id =
-                JSON.readTree(agent.put("/v1/event/fire/watched", "")).get("ID").asText();
+                JSON.readTree(agent.put("/v1/event/fire/watched", "")).get("ID").asString();
         await().until(() -> agent.get("/v1/event/list").text().contains(id));
         return id;
     }

@@ -3,7 +3,6 @@ package registry.agent.autojoin;
 import static registry.agent.autojoin.CloudClient.json;
 import static registry.agent.autojoin.CloudClient.variable;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpRequest;
@@ -14,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import registry.common.net.PercentEncoding;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The running EC2 instances with a tag, from {@code DescribeInstances}. The credentials come from the entry, the
@@ -110,7 +110,7 @@ final class AwsSource implements AddressSource {
     private static String instanceRegion(Map<String, String> environment) throws IOException, InterruptedException {
         try (var client = CloudClient.forMetadata()) {
             var request = Imds.open(client, environment).get("dynamic/instance-identity/document");
-            return client.send(request, json("region")).path("region").asText();
+            return client.send(request, json("region")).path("region").asString("");
         } catch (IOException e) {
             throw new IOException("no region in the entry or the instance metadata: " + e.getMessage(), e);
         }
@@ -131,9 +131,9 @@ final class AwsSource implements AddressSource {
             JsonNode keys = client.send(
                     imds.get(roles + PercentEncoding.path(role)), json("AccessKeyId", "SecretAccessKey", "Token"));
             return new AwsCredentials(
-                    keys.path("AccessKeyId").asText(),
-                    keys.path("SecretAccessKey").asText(),
-                    Optional.of(keys.path("Token").asText()));
+                    keys.path("AccessKeyId").asString(""),
+                    keys.path("SecretAccessKey").asString(""),
+                    Optional.of(keys.path("Token").asString("")));
         } catch (IOException e) {
             throw new IOException(
                     "no credentials in the entry, the environment or the instance metadata: " + e.getMessage(), e);

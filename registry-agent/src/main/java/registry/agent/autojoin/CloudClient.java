@@ -2,7 +2,6 @@ package registry.agent.autojoin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -23,6 +22,7 @@ import registry.api.json.Json;
 import registry.common.client.JdkHttpClients;
 import registry.common.net.ProxyEnvironment;
 import registry.common.tls.ClientTls;
+import tools.jackson.databind.JsonNode;
 
 /** An HTTP client for one lookup at a metadata service or a cloud API. This class is thread-safe. */
 final class CloudClient implements AutoCloseable {
@@ -120,7 +120,7 @@ final class CloudClient implements AutoCloseable {
                 throw new IOException("response is not a JSON object");
             }
             for (String field : requiredFields) {
-                if (document.path(field).asText("").isEmpty()) {
+                if (document.path(field).asString("").isEmpty()) {
                     throw new IOException("response lacks the field " + field);
                 }
             }

@@ -3,7 +3,6 @@ package registry.agent.autojoin;
 import static registry.agent.autojoin.CloudClient.json;
 import static registry.agent.autojoin.CloudClient.variable;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpRequest;
@@ -17,6 +16,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.Function;
 import registry.common.net.PercentEncoding;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The Compute Engine instances with a network tag or a label. Like Consul, it calls {@code zones.list}, and then
@@ -55,7 +55,7 @@ final class GceSource implements AddressSource {
             var tokenRequest = metadata(environment, "instance/service-accounts/default/token");
             token = client.send(tokenRequest, json("access_token"))
                     .path("access_token")
-                    .asText();
+                    .asString("");
             var projectRequest = metadata(environment, "project/project-id");
             projectId = project.isPresent() ? project.get() : client.send(projectRequest, CloudClient::text);
         }
@@ -111,7 +111,7 @@ final class GceSource implements AddressSource {
     }
 
     private static Optional<String> string(JsonNode node) {
-        return Optional.ofNullable(node.textValue()).filter(text -> !text.isEmpty());
+        return Optional.ofNullable(node.stringValue(null)).filter(text -> !text.isEmpty());
     }
 
     private static String parameter(String name, Optional<String> value) {

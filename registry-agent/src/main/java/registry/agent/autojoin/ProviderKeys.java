@@ -40,7 +40,7 @@ final class ProviderKeys {
         try {
             // HCL has the escape sequences of Go.
             return token.startsWith("\"")
-                    ? HclParser.parse("value = " + token).path("value").asText()
+                    ? HclParser.parse("value = " + token).path("value").asString("")
                     : token;
         } catch (HclParser.SyntaxException e) {
             throw new IllegalArgumentException("invalid quoted string at character " + (pair.start(group) + 1));

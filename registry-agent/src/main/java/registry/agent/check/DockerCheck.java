@@ -1,6 +1,5 @@
 package registry.agent.check;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.SocketTimeoutException;
@@ -17,6 +16,7 @@ import registry.common.client.RegistryClient.Response;
 import registry.common.net.PercentEncoding;
 import registry.common.os.OutputTail;
 import registry.common.tls.ClientTls;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A check that runs a command inside a container through the Docker API, which Podman also provides. The exit status is
@@ -71,7 +71,7 @@ public record DockerCheck(String dockerContainerId, String shell) implements Che
                     context.definition().args());
             byte[] body = Json.write(execConfig);
             Response created = docker.send("POST", container + "/exec", body, context.timeout());
-            String exec = "/exec/" + parseResponse(created).path("Id").asText();
+            String exec = "/exec/" + parseResponse(created).path("Id").asString("");
             byte[] start = Json.write(Map.of("Detach", false, "Tty", false));
             requireOk(docker.send("POST", exec + "/start", start, context.timeout(), new FrameDecoder(output)));
             JsonNode execInfo = parseResponse(docker.get(exec + "/json", context.timeout()));

@@ -1,7 +1,5 @@
 package registry.agent.config;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.math.BigInteger;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -9,6 +7,8 @@ import java.util.List;
 import java.util.Map;
 import registry.agent.config.ValueType.Scalar;
 import registry.agent.config.ValueType.Section;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The flags of {@code registry agent} that set configuration keys. */
 public final class AgentFlags {

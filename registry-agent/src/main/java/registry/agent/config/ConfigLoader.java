@@ -4,9 +4,6 @@ import static java.util.stream.Collectors.groupingBy;
 import static java.util.stream.Collectors.mapping;
 import static java.util.stream.Collectors.toList;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -30,6 +27,9 @@ import registry.agent.config.SourceReader.Source;
 import registry.agent.config.SourceValidator.KeyUsage;
 import registry.common.harness.AgentDirectory;
 import registry.common.tls.TlsFiles;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Loads the agent's configuration with the precedence rules of Consul 1.9.8. Each source is read and validated
@@ -286,7 +286,7 @@ public final class ConfigLoader {
                 merged.isEmpty(),
                 "found no agent settings: pass the .hcl or .json files and the flags that Consul runs with");
         ObjectNode settings = merged.deepCopy();
-        if (settings.path("data_dir").asText().isEmpty()) {
+        if (settings.path("data_dir").asString("").isEmpty()) {
             settings.put("data_dir", ".");
         }
         return bind(settings).config();

@@ -1,8 +1,8 @@
 package registry.agent.config;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The sources of an agent's configuration. In increasing order of precedence, these are the defaults, the defaults of

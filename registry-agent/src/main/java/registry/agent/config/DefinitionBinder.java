@@ -3,9 +3,6 @@ package registry.agent.config;
 import static registry.agent.config.DefinitionValidator.firstViolation;
 import static registry.agent.config.DefinitionValidator.skipRule;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,6 +22,9 @@ import registry.agent.config.DefinitionValidator.Rule;
 import registry.agent.config.Setting.Effect;
 import registry.api.HealthCheck;
 import registry.common.os.DurableFiles;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Extracts the service, check and watch definitions from one validated configuration source.
@@ -109,7 +109,7 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
         List<JsonNode> watches = list.isArray() ? list.valueStream().toList() : List.of(list);
         for (int index = 0; index < watches.size(); index++) {
             if (watches.get(index) instanceof ObjectNode watch
-                    && watch.path("type").asText().equals("health")) {
+                    && watch.path("type").asString("").equals("health")) {
                 try {
                     checkHealthWatch(index, watch);
                 } catch (ConfigException e) {
@@ -144,7 +144,7 @@ record DefinitionBinder(String source, @Nullable Path file, Consumer<String> war
             }
             JsonNode parameters = root.path("watches").path(index);
             String path = "watches[%d]".formatted(index);
-            var watch = new WatchDefinition(parameters.path("type").asText(""), (ObjectNode) parameters.deepCopy());
+            var watch = new WatchDefinition(parameters.path("type").asString(""), (ObjectNode) parameters.deepCopy());
             if (MESH_WATCHES.contains(watch.type())) {
                 warnings.accept("%s: %s has no effect: watches of type %s require a service mesh"
                         .formatted(source, path, watch.type()));

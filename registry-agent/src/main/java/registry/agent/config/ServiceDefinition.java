@@ -1,7 +1,6 @@
 package registry.agent.config;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
@@ -9,6 +8,7 @@ import registry.agent.check.CheckDefinition;
 import registry.api.Locality;
 import registry.api.ServiceAddress;
 import registry.api.Weights;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The definition of a service instance from a file, a flag or an API request. {@code id} defaults to the name. The

@@ -1,9 +1,5 @@
 package registry.agent.config;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -21,6 +17,10 @@ import registry.agent.config.ValueType.Sections;
 import registry.api.duration.GoDuration;
 import registry.api.json.ConsulNamingStrategy;
 import registry.api.json.Json;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Typed access to a validated configuration tree. A missing key has its default value from {@code settings.txt}. */
 record Settings(ObjectNode tree, Section section) {
@@ -71,7 +71,7 @@ record Settings(ObjectNode tree, Section section) {
 
     String getString(String key) {
         Setting setting = setting(key);
-        return value(setting).asText(setting.defaultValue());
+        return value(setting).asString(setting.defaultValue());
     }
 
     String getString(String key, String defaultValue) {
@@ -132,7 +132,7 @@ record Settings(ObjectNode tree, Section section) {
     SortedMap<String, String> getStringMap(String key) {
         var map = new TreeMap<String, String>();
         for (Map.Entry<String, JsonNode> field : value(setting(key)).properties()) {
-            map.put(field.getKey(), field.getValue().textValue());
+            map.put(field.getKey(), field.getValue().stringValue());
         }
         return map;
     }
@@ -200,7 +200,7 @@ record Settings(ObjectNode tree, Section section) {
 
     private static List<String> getStrings(JsonNode list) {
         var texts = new ArrayList<String>();
-        list.forEach(field -> texts.add(field.textValue()));
+        list.forEach(field -> texts.add(field.stringValue()));
         return List.copyOf(texts);
     }
 }

@@ -1,7 +1,5 @@
 package registry.agent.config;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.charset.StandardCharsets;
 import registry.agent.config.Setting.Range;
 import registry.agent.config.ValueType.Scalar;
@@ -9,6 +7,8 @@ import registry.agent.config.ValueType.Section;
 import registry.agent.config.ValueType.SectionMap;
 import registry.agent.config.ValueType.Sections;
 import registry.api.json.Json;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Generates the JSON Schema of the configuration for editors. The build runs this class when it assembles the

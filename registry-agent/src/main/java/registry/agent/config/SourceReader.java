@@ -2,12 +2,6 @@ package registry.agent.config;
 
 import static registry.agent.config.ConfigException.throwIf;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.io.JsonEOFException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectReader;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -24,6 +18,12 @@ import registry.api.json.Json;
 import registry.common.hcl.HclParser;
 import registry.common.os.DurableFiles;
 import registry.common.os.TextFiles;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.exc.UnexpectedEndOfInputException;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectReader;
+import tools.jackson.databind.node.JsonNodeFactory;
 
 /** Finds configuration files and parses their JSON or HCL. */
 final class SourceReader {
@@ -137,22 +137,20 @@ final class SourceReader {
         try {
             JsonNode tree = READER.readTree(text);
             return tree.isMissingNode() ? JsonNodeFactory.instance.objectNode() : tree;
-        } catch (JsonProcessingException e) {
-            String message = e instanceof JsonEOFException ? "unexpected end of JSON input" : describe(e);
+        } catch (JacksonException e) {
+            String message = e instanceof UnexpectedEndOfInputException ? "unexpected end of JSON input" : describe(e);
             throw new ConfigException("failed to parse %s: %s%s".formatted(name, message, position(e, text)));
-        } catch (IOException e) {
-            throw new ConfigException("failed to parse %s: %s".formatted(name, e.getMessage()));
         }
     }
 
-    private static String describe(JsonProcessingException e) {
+    private static String describe(JacksonException e) {
         String message = Json.withoutUnquotedWord(Json.message(e));
         return Character.toLowerCase(message.charAt(0)) + message.substring(1);
     }
 
-    private static String position(JsonProcessingException e, byte[] text) {
+    private static String position(JacksonException e, byte[] text) {
         boolean isMultiline = new String(text, StandardCharsets.UTF_8).strip().indexOf('\n') >= 0;
-        if (e instanceof JsonEOFException && !isMultiline) {
+        if (e instanceof UnexpectedEndOfInputException && !isMultiline) {
             return ""; // Keep Consul's message, which already names the place.
         }
         var location = e.getLocation();

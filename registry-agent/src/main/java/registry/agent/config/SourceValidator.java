@@ -2,10 +2,6 @@ package registry.agent.config;
 
 import static registry.agent.config.ConfigException.throwIf;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -19,6 +15,10 @@ import registry.agent.config.ValueType.SectionMap;
 import registry.agent.config.ValueType.Sections;
 import registry.api.duration.GoDuration;
 import registry.common.cli.SpellingSuggestions;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Validates one source against the known keys. Each source is validated before the merge, so that errors can name the
@@ -116,14 +116,15 @@ final class SourceValidator {
     /** Returns whether a value selects the default. As in Consul, an empty string does so in a watch. */
     private static boolean isUnset(Setting setting, JsonNode value) {
         boolean isString = setting.type() == Scalar.TEXT || setting.type() == Scalar.DURATION;
-        return value.isNull() || (isString && setting.path().startsWith("watches.") && "".equals(value.textValue()));
+        return value.isNull()
+                || (isString && setting.path().startsWith("watches.") && "".equals(value.stringValue(null)));
     }
 
     static boolean isActive(Setting setting, JsonNode value) {
         if (value.isBoolean()) {
             return value.booleanValue() != Boolean.parseBoolean(setting.defaultValue());
         }
-        return isActive(value) && (value.isContainerNode() || !value.asText().equals(setting.defaultValue()));
+        return isActive(value) && (value.isContainer() || !value.asString("").equals(setting.defaultValue()));
     }
 
     /**
@@ -132,15 +133,15 @@ final class SourceValidator {
      * value or a sidecar service.
      */
     private static boolean isActive(JsonNode value) {
-        if (value.isContainerNode()) {
+        if (value.isContainer()) {
             // In Consul, an empty sidecar_service registers a sidecar with default settings.
             boolean hasSidecar = value.hasNonNull("sidecar_service") || value.hasNonNull("SidecarService");
             return value.path("enabled").asBoolean(true)
                     && (hasSidecar || value.valueStream().anyMatch(SourceValidator::isActive));
         }
-        return value.isTextual()
-                ? !value.textValue().isEmpty()
-                : value.isNumber() ? value.doubleValue() > 0 : value.asBoolean();
+        return value.isString()
+                ? !value.stringValue().isEmpty()
+                : value.isNumber() ? value.numberValue().doubleValue() > 0 : value.asBoolean();
     }
 
     private JsonNode value(String path, JsonNode raw, ValueType valueType) {
@@ -197,13 +198,13 @@ final class SourceValidator {
 
     private JsonNode scalar(String path, JsonNode raw, Scalar shape) {
         boolean matches = switch (shape) {
-            case TEXT -> raw.isTextual();
+            case TEXT -> raw.isString();
             case BOOL -> raw.isBoolean();
             case INT -> isInteger(raw);
             case NUMBER -> raw.isNumber();
             case SERVICE_PORT -> isInteger(raw) && raw.canConvertToInt();
             case PORT -> isInteger(raw) && raw.longValue() <= 65535;
-            case DURATION -> raw.isTextual() && isDuration(path, raw.textValue());
+            case DURATION -> raw.isString() && isDuration(path, raw.stringValue());
             case ANY -> true;
             case TEXTS, TEXT_MAP, TEXTS_MAP -> true;
         };
@@ -269,10 +270,10 @@ final class SourceValidator {
 
     /** Returns a string. As in Consul and in the HTTP API, null is an empty string. */
     private String text(String path, JsonNode value) {
-        if (!value.isTextual() && !value.isNull()) {
+        if (!value.isString() && !value.isNull()) {
             throw parseError(path, "%s, expected a string".formatted(typeOf(value)));
         }
-        return value.asText("");
+        return value.asString("");
     }
 
     private ConfigException parseError(String path, String message) {
@@ -296,7 +297,7 @@ final class SourceValidator {
 
     /** Returns a scalar as JSON, truncated to 100 characters, or the type of a list or object. */
     private static String describe(JsonNode value) {
-        String text = value.isContainerNode() ? typeOf(value) : value.toString();
+        String text = value.isContainer() ? typeOf(value) : value.toString();
         return text.length() <= 100 ? text : text.substring(0, 100) + "…";
     }
 

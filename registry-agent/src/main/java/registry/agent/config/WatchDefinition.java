@@ -4,8 +4,6 @@ import static registry.agent.config.DefinitionValidator.firstViolation;
 import static registry.agent.config.DefinitionValidator.rule;
 import static registry.agent.config.DefinitionValidator.skipRule;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -13,6 +11,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import registry.api.duration.GoDuration;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * An entry of {@code watches} in a configuration file, with its parameters as they were written. Most validation
@@ -55,9 +55,9 @@ public record WatchDefinition(String type, ObjectNode parameters) {
                 .filter(name -> !COMMON.contains(name) && !known.contains(name))
                 .sorted()
                 .toList();
-        String handler = parameters.path("handler_type").asText("script");
+        String handler = parameters.path("handler_type").asString("script");
         boolean isHttp = hasHttpHandler();
-        String url = parameters.path("http_handler_config").path("path").asText("");
+        String url = parameters.path("http_handler_config").path("path").asString("");
         return Stream.of(
                 rule(type.isEmpty(), "Watch type must be specified"),
                 rule(type.equals("agent_service"), "The watch type agent_service is not available in this version"),
@@ -79,18 +79,18 @@ public record WatchDefinition(String type, ObjectNode parameters) {
     }
 
     private boolean isSet(String name) {
-        return !parameters.path(name).asText("").isEmpty();
+        return !parameters.path(name).asString("").isEmpty();
     }
 
     private boolean hasValidTags() {
         JsonNode tag = parameters.path("tag");
-        return tag.isArray() ? tag.valueStream().allMatch(JsonNode::isTextual) : tag.isTextual() || tag.isMissingNode();
+        return tag.isArray() ? tag.valueStream().allMatch(JsonNode::isString) : tag.isString() || tag.isMissingNode();
     }
 
     /** Returns how long a risk must last before a health watch reports it, or empty if the value is invalid. */
     public Optional<Duration> riskDelay() {
         try {
-            return Optional.of(GoDuration.parse(parameters.path("risk_delay").asText("5m")))
+            return Optional.of(GoDuration.parse(parameters.path("risk_delay").asString("5m")))
                     .filter(delay -> !delay.isNegative());
         } catch (IllegalArgumentException invalid) {
             return Optional.empty();
@@ -103,7 +103,7 @@ public record WatchDefinition(String type, ObjectNode parameters) {
     }
 
     public boolean hasHttpHandler() {
-        return parameters.path("handler_type").asText().equals("http");
+        return parameters.path("handler_type").asString("").equals("http");
     }
 
     private int handlerCount() {

@@ -1,6 +1,5 @@
 package registry.agent.datadir;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -40,6 +39,7 @@ import registry.rpc.Credential;
 import registry.server.Server;
 import registry.server.members.SerfHealthReconciler;
 import registry.server.snapshot.RestoreUploader;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The one-time import of a Consul data directory: the node ID, the services and checks registered through the API and,
@@ -248,7 +248,7 @@ public final class ConsulMigration {
                     return definition;
                 }));
             } catch (ApiException e) {
-                skipped.add(body.path("ID").asText() + ": " + e.text());
+                skipped.add(body.path("ID").asString("") + ": " + e.text());
             }
         }
         return read;

@@ -110,7 +110,7 @@ record CatalogClient(ServerClient servers, Supplier<Node> node, Runner runner) {
         var withoutServices = Map.of("filter", List.of("ID == \"\""));
         var query = ServerRequest.of(
                 CatalogEndpoint.NODE_SERVICES, Credential.NONE, node.get().node(), withoutServices);
-        return Json.tree(servers.call(query).body()).path("Node").path("ID").asText();
+        return Json.tree(servers.call(query).body()).path("Node").path("ID").asString("");
     }
 
     /** Starts blocking queries that end when the entries differ from those that were read. */

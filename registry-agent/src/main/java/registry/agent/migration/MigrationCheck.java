@@ -1,6 +1,5 @@
 package registry.agent.migration;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +18,7 @@ import registry.agent.datadir.ConsulFingerprint;
 import registry.agent.datadir.ConsulMigration;
 import registry.agent.gossip.seed.IsolationCheck;
 import registry.common.os.DurableFiles;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Checks whether a host that runs Consul would work with registry. The check binds no port and writes no file, so it
@@ -111,7 +111,7 @@ public final class MigrationCheck {
 
     /** Returns null, and reports why, if the data directory cannot be examined. */
     private @Nullable Path accessibleDataDir() {
-        String name = settings.path("data_dir").asText();
+        String name = settings.path("data_dir").asString("");
         if (name.isEmpty()) {
             warnings.add("data_dir is not set, and the agent does not start without it. To check "
                     + "whether Consul's data would be imported, pass Consul's -data-dir flag");
@@ -182,7 +182,7 @@ public final class MigrationCheck {
         } else {
             unchecked.add("Whether there are other datacenters: a " + oneWayRule);
         }
-        if (joinsWan && !settings.path("encrypt").asText().isEmpty()) {
+        if (joinsWan && !settings.path("encrypt").asString("").isEmpty()) {
             warnings.add("A rotation of the gossip key changes only one datacenter. The others keep the "
                     + "old key and can become unreachable. Repeat each keyring command in "
                     + "every datacenter before you run the next");

@@ -1,6 +1,5 @@
 package registry.agent.migration;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -11,6 +10,7 @@ import registry.agent.config.DownPolicy;
 import registry.agent.local.CheckIds;
 import registry.api.HealthCheck;
 import registry.api.duration.GoDuration;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The part of the {@link MigrationCheck} that warns about settings and checks that behave differently after the switch.
@@ -52,7 +52,7 @@ record SettingsCheck(AgentConfig config, JsonNode settings, Collection<String> w
     /** Returns false if the setting is absent or is not a duration. */
     private boolean exceeds(String pointer, Duration consulDefault) {
         try {
-            return GoDuration.parse(settings.at(pointer).asText()).compareTo(consulDefault) > 0;
+            return GoDuration.parse(settings.at(pointer).asString("")).compareTo(consulDefault) > 0;
         } catch (IllegalArgumentException e) {
             return false;
         }
@@ -85,7 +85,7 @@ record SettingsCheck(AgentConfig config, JsonNode settings, Collection<String> w
         }
         boolean consulReplicatesTokens = settings.at("/acl/enable_token_replication")
                 .asBoolean(settings.path("enable_acl_replication").asBoolean()
-                        || !settings.path("acl_replication_token").asText().isEmpty());
+                        || !settings.path("acl_replication_token").asString("").isEmpty());
         if (!config.wan().primary().isEmpty() && !consulReplicatesTokens) {
             warnings.add("This secondary datacenter stores all global tokens after the switch, even "
                     + "without acl.enable_token_replication. Grant acl = \"write\" to "
@@ -108,7 +108,7 @@ record SettingsCheck(AgentConfig config, JsonNode settings, Collection<String> w
         String address = "(\\w+://)?[^/]*:" + port + "(/.*)?";
         return Stream.of("tcp", "grpc", "h2ping", "http")
                 .map(field -> check.kindMembers().get(field))
-                .anyMatch(target -> target != null && target.asText().matches(address));
+                .anyMatch(target -> target != null && target.asString("").matches(address));
     }
 
     private void checkLongTtl(CheckDefinition check) {

@@ -1,6 +1,5 @@
 package registry.agent.rpc;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -19,6 +18,7 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.health.HealthEndpoint;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A {@link ServerClient} decorator that implements {@code ?dc=any}. A query for the instances of a service goes to the
@@ -120,7 +120,7 @@ public record DatacenterFailoverClient(ServerClient serverClient) implements Ser
     /** Returns whether a buffered response lists an instance without a critical check. */
     private static boolean hasUsableInstance(ApiResponse response) {
         for (JsonNode instance : DecodingMemory.tree(response.body())) {
-            List<String> statuses = instance.path("Checks").findValuesAsText("Status");
+            List<String> statuses = instance.path("Checks").findValuesAsString("Status");
             if (!statuses.contains(HealthCheck.CRITICAL)) {
                 return true;
             }

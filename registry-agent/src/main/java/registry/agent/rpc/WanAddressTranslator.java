@@ -1,7 +1,5 @@
 package registry.agent.rpc;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import registry.api.json.Json;
 import registry.common.limit.DecodingMemory;
@@ -11,6 +9,8 @@ import registry.rpc.RouteFlag;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.preparedquery.QueryEndpoint;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A {@link ServerClient} decorator that implements {@code translate_wan_addrs}. In responses from other datacenters, it
@@ -34,7 +34,7 @@ public record WanAddressTranslator(ServerClient serverClient, String localDatace
         JsonNode body = DecodingMemory.tree(response.body());
         // A prepared query names the datacenter of its instances. Even a remote query can fail over
         // to the local datacenter.
-        if (body.path("Datacenter").asText().equals(localDatacenter)) {
+        if (body.path("Datacenter").asString("").equals(localDatacenter)) {
             return response;
         }
         translate(body);
@@ -46,7 +46,7 @@ public record WanAddressTranslator(ServerClient serverClient, String localDatace
         if (value instanceof ObjectNode row) {
             for (String prefix : List.of("", "Service")) {
                 JsonNode tagged = row.path(prefix + "TaggedAddresses");
-                String address = wanAddress(row.path(prefix + "Address").asText(), tagged);
+                String address = wanAddress(row.path(prefix + "Address").asString(""), tagged);
                 if (!address.isEmpty()) {
                     row.put(prefix + "Address", address);
                 }
@@ -71,6 +71,6 @@ public record WanAddressTranslator(ServerClient serverClient, String localDatace
 
     /** Reads a tagged address, which is a string for a node and an object for a service. */
     private static String address(JsonNode tagged) {
-        return tagged.path("Address").asText(tagged.asText());
+        return tagged.path("Address").asString(tagged.asString(""));
     }
 }

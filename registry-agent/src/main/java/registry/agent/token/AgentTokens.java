@@ -1,7 +1,5 @@
 package registry.agent.token;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -16,6 +14,8 @@ import org.slf4j.LoggerFactory;
 import registry.api.json.Json;
 import registry.common.os.DiskIo;
 import registry.common.os.DurableFiles;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
 
 /**
  * This agent's ACL tokens. Tokens set through the HTTP API override those in the configuration. They last until the
@@ -88,13 +88,13 @@ public final class AgentTokens {
         JsonNode stored;
         try {
             stored = Json.mapper().readTree(Files.readAllBytes(file));
-        } catch (JsonProcessingException malformed) {
+        } catch (JacksonException malformed) {
             // The parser's message can quote a secret.
             throw new IOException(file + ": expected a JSON object with tokens in double quotes");
         }
         var loaded = new EnumMap<AgentTokenType, String>(AgentTokenType.class);
         for (Map.Entry<String, JsonNode> field : stored.properties()) {
-            String secret = field.getValue().asText("");
+            String secret = field.getValue().asString("");
             AgentTokenType.of(field.getKey()).filter(type -> !secret.isEmpty()).ifPresent(type -> {
                 loaded.put(type, secret);
                 if (!settings.secrets().getOrDefault(type, "").isEmpty()) {

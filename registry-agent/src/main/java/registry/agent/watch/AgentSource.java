@@ -1,6 +1,5 @@
 package registry.agent.watch;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -15,6 +14,7 @@ import registry.api.json.Json;
 import registry.common.client.RegistryClient;
 import registry.common.client.UrlQuery;
 import registry.common.limit.MemoryBudget;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The queries of a {@link HealthWatch}, sent to an agent's HTTP API.
@@ -31,7 +31,7 @@ record AgentSource(RegistryClient agent, WatchPlan plan, String datacenter) impl
 
     private HealthSummary summary(String target) throws IOException, InterruptedException {
         JsonNode json = plan.result(agent.get(target, REQUEST_TIMEOUT));
-        return Json.mapper().treeToValue(json, HealthSummary.class);
+        return Json.read(json, HealthSummary.class);
     }
 
     @Override
@@ -53,7 +53,7 @@ record AgentSource(RegistryClient agent, WatchPlan plan, String datacenter) impl
     public List<HaproxyReport> reports(String node) throws IOException, InterruptedException {
         String path = UrlQuery.path("/v1/kv/" + HaproxyReport.KV_PREFIX, node + "/");
         JsonNode pairs = getOrEmpty(path, query().add("recurse", ""));
-        List<KvPair> values = List.of(Json.mapper().treeToValue(pairs, KvPair[].class));
+        List<KvPair> values = List.of(Json.read(pairs, KvPair[].class));
         return HaproxyReports.of(values, MemoryBudget.READS.bytes()).decoded().stream()
                 .map(HaproxyReports.Entry::report)
                 .toList();

@@ -100,7 +100,7 @@ public final class HealthWatch {
 
     private static Target target(WatchDefinition definition, RegistryClient agent, String localDatacenter) {
         WatchPlan plan = WatchPlan.of(definition);
-        String datacenter = definition.parameters().path("datacenter").asText("");
+        String datacenter = definition.parameters().path("datacenter").asString("");
         var source = new AgentSource(agent, plan, datacenter);
         return new Target(datacenter.isEmpty() ? localDatacenter : datacenter, source, source);
     }

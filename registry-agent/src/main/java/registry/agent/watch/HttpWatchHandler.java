@@ -1,6 +1,5 @@
 package registry.agent.watch;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.net.ProtocolException;
 import java.nio.charset.StandardCharsets;
@@ -15,6 +14,7 @@ import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.common.net.GoUrl;
 import registry.common.tls.ClientTls;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A watch handler that sends each result to the endpoint in {@code http_handler_config}, with the index in the
@@ -37,7 +37,7 @@ record HttpWatchHandler(JsonNode config) implements WatchHandler {
         for (Map.Entry<String, JsonNode> field : config.path("header").properties()) {
             header.put(
                     field.getKey(),
-                    field.getValue().valueStream().map(JsonNode::asText).toList());
+                    field.getValue().valueStream().map(JsonNode::asString).toList());
         }
         String method = setting("method", "POST");
         String body = new String(Json.write(result), StandardCharsets.UTF_8);
@@ -66,7 +66,7 @@ record HttpWatchHandler(JsonNode config) implements WatchHandler {
 
     /** Returns a setting, or the default if it is missing or empty, as in Consul. */
     private String setting(String name, String defaultValue) {
-        String value = config.path(name).asText("");
+        String value = config.path(name).asString("");
         return value.isEmpty() ? defaultValue : value;
     }
 
@@ -104,7 +104,7 @@ record HttpWatchHandler(JsonNode config) implements WatchHandler {
 
     private GoUrl url() throws IOException {
         try {
-            return GoUrl.parse(config.path("path").asText());
+            return GoUrl.parse(config.path("path").asString(""));
         } catch (IllegalArgumentException e) {
             // Omit the cause, which quotes the URL.
             throw new IOException("http_handler_config.path is not a valid URL");

@@ -1,6 +1,5 @@
 package registry.agent.watch;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.lang.ProcessBuilder.Redirect;
@@ -18,6 +17,7 @@ import registry.common.os.HostEnvironment;
 import registry.common.os.OutputTail;
 import registry.common.os.ProcessTrees;
 import registry.common.os.Subprocesses;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A watch handler that runs a command for each result. The command receives compact JSON and a newline on stdin, and

@@ -1,7 +1,7 @@
 package registry.agent.watch;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
+import tools.jackson.databind.JsonNode;
 
 /** The action that a watch performs for each result. Calls are made one at a time on the watch's thread. */
 public interface WatchHandler {

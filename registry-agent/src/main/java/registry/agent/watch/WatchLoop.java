@@ -1,6 +1,5 @@
 package registry.agent.watch;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.function.BiConsumer;
@@ -10,6 +9,7 @@ import registry.common.client.RegistryClient;
 import registry.common.client.RegistryClient.Response;
 import registry.common.task.Clock;
 import registry.common.task.QueryCursor;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A loop that repeats a blocking query and passes each changed result to a handler. Failed queries are retried with

@@ -1,8 +1,5 @@
 package registry.agent.watch;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.NullNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -16,6 +13,9 @@ import registry.api.compat.WatchJsonDefaults;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.limit.DecodingMemory;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.NullNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The HTTP request that a watch sends, and the function that converts the response to the handler's input. The behavior
@@ -115,14 +115,14 @@ record WatchPlan(WatchType type, String target, UnaryOperator<JsonNode> transfor
 
     private static List<String> tags(JsonNode parameters) {
         var tags = new ArrayList<String>();
-        if (parameters.isTextual()) {
-            tags.add(parameters.textValue());
+        if (parameters.isString()) {
+            tags.add(parameters.stringValue());
         }
-        parameters.forEach(tag -> tags.add(tag.asText()));
+        parameters.forEach(tag -> tags.add(tag.asString("")));
         return tags;
     }
 
     private static String text(ObjectNode parameters, String name) {
-        return parameters.path(name).asText("");
+        return parameters.path(name).asString("");
     }
 }

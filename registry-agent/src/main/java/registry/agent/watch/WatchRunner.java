@@ -1,6 +1,5 @@
 package registry.agent.watch;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
 import java.net.URI;
@@ -31,6 +30,7 @@ import registry.common.client.RegistryClient;
 import registry.common.os.ProcessTrees;
 import registry.common.task.Clock;
 import registry.common.tls.ClientTls;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The runner for the watches in the agent configuration. Each watch runs on a virtual thread and queries the agent's
@@ -117,7 +117,7 @@ public final class WatchRunner implements AutoCloseable {
     }
 
     private static String ownToken(WatchDefinition definition) {
-        return definition.parameters().path("token").asText("");
+        return definition.parameters().path("token").asString("");
     }
 
     private RunningWatch reuseOrStart(List<RunningWatch> old, WatchDefinition definition, String token) {
@@ -218,8 +218,8 @@ public final class WatchRunner implements AutoCloseable {
             return new HttpWatchHandler(parameters.path("http_handler_config"));
         }
         List<String> command = parameters.has("handler")
-                ? ScriptWatchHandler.inShell(parameters.path("handler").asText())
-                : parameters.path("args").valueStream().map(JsonNode::asText).toList();
+                ? ScriptWatchHandler.inShell(parameters.path("handler").asString(""))
+                : parameters.path("args").valueStream().map(JsonNode::asString).toList();
         Consumer<String> logOutput =
                 output -> log.debug("watch handler output: type={} output=\"{}\"", definition.type(), output.strip());
         if (definition.hasType(WatchType.HEALTH)) {

@@ -1,7 +1,5 @@
 package registry.agent.watch;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.SequencedSet;
@@ -10,6 +8,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.WatchType;
 import registry.api.json.Json;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
 
 /**
  * The results that a watch has seen, which decide whether it calls its handler. {@code X-Consul-Index} cannot decide
@@ -86,7 +86,7 @@ sealed interface WatchState {
         public @Nullable JsonNode takeChanges(JsonNode result) {
             ArrayNode unseen = Json.mapper().createArrayNode();
             for (JsonNode event : result) {
-                if (ids.add(event.path("ID").asText())) {
+                if (ids.add(event.path("ID").asString(""))) {
                     unseen.add(event);
                 }
             }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.CloudStub.SECRET;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -27,6 +26,7 @@ import registry.common.task.Clock;
 import registry.testsupport.CloudStub;
 import registry.testsupport.CloudStub.Instance;
 import registry.testsupport.CloudStub.Response;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Tests the lookups of both providers against a stub on loopback. */
 class CloudProvidersTest {

@@ -1,12 +1,12 @@
 package registry.agent.check;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
 import registry.agent.local.FakeServers;
 import registry.agent.outbound.OutboundTls;
 import registry.api.json.Json;
+import tools.jackson.databind.node.ObjectNode;
 
 /** A factory of check definitions for tests. The name of each check is the same as its ID. */
 public final class Checks {

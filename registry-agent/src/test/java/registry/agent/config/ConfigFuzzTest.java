@@ -3,10 +3,6 @@ package registry.agent.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
@@ -17,6 +13,10 @@ import org.junit.jupiter.api.io.TempDir;
 import registry.agent.config.ValueType.Section;
 import registry.agent.config.ValueType.SectionMap;
 import registry.agent.config.ValueType.Sections;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Fuzz tests for the configuration loader. Every input must either load or fail with a {@code ConfigException} that has
@@ -113,7 +113,7 @@ class ConfigFuzzTest {
                     case TEXT -> text(random);
                     case BOOL -> json.booleanNode(random.nextInt(4) == 0);
                     case INT, PORT, SERVICE_PORT, NUMBER -> json.numberNode(random.nextInt(100) - 1);
-                    case DURATION -> json.textNode(random.nextInt(100) + "h");
+                    case DURATION -> json.stringNode(random.nextInt(100) + "h");
                     case TEXTS -> json.arrayNode().add(text(random));
                     case TEXT_MAP -> json.objectNode().set("k", text(random));
                     case TEXTS_MAP ->
@@ -142,7 +142,7 @@ class ConfigFuzzTest {
     }
 
     private static JsonNode text(Random random) {
-        return JsonNodeFactory.instance.textNode(STRINGS.get(random.nextInt(STRINGS.size())));
+        return JsonNodeFactory.instance.stringNode(STRINGS.get(random.nextInt(STRINGS.size())));
     }
 
     private static JsonNode arbitraryValue(Random random, int depth) {

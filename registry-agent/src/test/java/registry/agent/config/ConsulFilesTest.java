@@ -3,7 +3,6 @@ package registry.agent.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -20,6 +19,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.check.CheckDefinition;
 import registry.api.json.Json;
 import registry.common.os.TextFiles;
+import tools.jackson.databind.JsonNode;
 
 /** Tests that the files that Consul loads also start this agent. */
 class ConsulFilesTest {

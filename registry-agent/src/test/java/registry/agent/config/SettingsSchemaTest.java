@@ -2,8 +2,8 @@ package registry.agent.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 class SettingsSchemaTest {
     @Test
@@ -12,8 +12,8 @@ class SettingsSchemaTest {
         assertThat(schema.at("/properties/performance/properties/raft_multiplier")
                         .toString())
                 .startsWith("{\"type\":\"integer\",\"minimum\":1,\"maximum\":10,");
-        assertThat(schema.at("/properties/services/items/$ref").asText()).isEqualTo("#/$defs/service");
-        assertThat(schema.at("/$defs/service/properties/checks/items/$ref").asText())
+        assertThat(schema.at("/properties/services/items/$ref").asString()).isEqualTo("#/$defs/service");
+        assertThat(schema.at("/$defs/service/properties/checks/items/$ref").asString())
                 .isEqualTo("#/$defs/check");
     }
 }

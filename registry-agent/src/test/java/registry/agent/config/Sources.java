@@ -1,7 +1,5 @@
 package registry.agent.config;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -14,6 +12,8 @@ import java.util.stream.IntStream;
 import registry.agent.config.HostDefaults.HostAddress;
 import registry.api.json.Json;
 import registry.common.net.IpNetwork;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Test fixture that writes configuration files and loads them. Paths in the returned messages are relative to the test

@@ -3,7 +3,6 @@ package registry.agent.datadir;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,6 +14,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
 import registry.server.storage.DataDirectory;
+import tools.jackson.databind.node.JsonNodeFactory;
 
 /** Tests which data directories an agent with {@code -dev} accepts. */
 class DataDirResolverTest {

@@ -2,7 +2,6 @@ package registry.agent.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -23,6 +22,7 @@ import registry.agent.gossip.keyring.KeyringReport;
 import registry.api.Member;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests the {@code /v1/agent} endpoints, and the stub implementations of {@code /v1/coordinate/datacenters} and
@@ -94,7 +94,8 @@ class AgentRoutesTest {
     void blocksOnServiceContentHash() throws IOException {
         register("{'Name': 'min'}");
         String hash = api.send("GET", "/v1/agent/service/min").header("X-Consul-ContentHash");
-        assertThat(get("/v1/agent/service/min").get("ContentHash").textValue()).isEqualTo(hash);
+        assertThat(get("/v1/agent/service/min").get("ContentHash").stringValue())
+                .isEqualTo(hash);
         try (Wire waiting = api.wire();
                 Wire other = api.wire();
                 Wire brief = api.wire()) {
@@ -113,25 +114,25 @@ class AgentRoutesTest {
     @Test
     void servesAgentInformationAndLifecycleEndpoints() throws IOException {
         JsonNode self = get("/v1/agent/self");
-        assertThat(self.at("/Config/NodeName").textValue()).isEqualTo("n1");
-        assertThat(self.at("/Config/NodeID").textValue()).hasSize(36);
-        assertThat(self.at("/Member/Name").textValue()).isEqualTo("n1");
+        assertThat(self.at("/Config/NodeName").stringValue()).isEqualTo("n1");
+        assertThat(self.at("/Config/NodeID").stringValue()).hasSize(36);
+        assertThat(self.at("/Member/Name").stringValue()).isEqualTo("n1");
         // Nomad, Terraform and the Go client's test utilities read these fields.
         JsonNode debug = self.get("DebugConfig");
-        assertThat(debug.get("SerfAdvertiseAddrLAN").textValue()).isEqualTo("tcp://127.0.0.1:8301");
+        assertThat(debug.get("SerfAdvertiseAddrLAN").stringValue()).isEqualTo("tcp://127.0.0.1:8301");
         assertThat(debug.get("DNSAddrs"))
-                .extracting(JsonNode::textValue)
+                .extracting(JsonNode::stringValue)
                 .containsExactly("tcp://127.0.0.1:8600", "udp://127.0.0.1:8600");
         assertThat(debug.get("DNSPort").intValue()).isEqualTo(8600);
-        assertThat(debug.get("DNSDomain").textValue()).isEqualTo("consul.");
-        assertThat(debug.get("ACLDefaultPolicy").textValue()).isEqualTo("allow");
-        assertThat(debug.get("PrimaryDatacenter").textValue()).isEqualTo("dc1");
-        assertThat(self.at("/Config/PrimaryDatacenter").textValue()).isEqualTo("dc1");
+        assertThat(debug.get("DNSDomain").stringValue()).isEqualTo("consul.");
+        assertThat(debug.get("ACLDefaultPolicy").stringValue()).isEqualTo("allow");
+        assertThat(debug.get("PrimaryDatacenter").stringValue()).isEqualTo("dc1");
+        assertThat(self.at("/Config/PrimaryDatacenter").stringValue()).isEqualTo("dc1");
         assertThat(self.get("Coord").isNull()).isTrue();
         assertThat(get("/v1/agent/members?filter=Tags.role==consul")).hasSize(1);
         assertThat(get("/v1/agent/members?filter=Status!=1")).isEmpty();
-        assertThat(get("/v1/agent/metrics").at("/Gauges/0/Name").textValue()).isEqualTo("consul.runtime.alloc_bytes");
-        assertThat(get("/v1/agent/version").get("HumanVersion").textValue()).isNotEmpty();
+        assertThat(get("/v1/agent/metrics").at("/Gauges/0/Name").stringValue()).isEqualTo("consul.runtime.alloc_bytes");
+        assertThat(get("/v1/agent/version").get("HumanVersion").stringValue()).isNotEmpty();
         assertThat(put("/v1/agent/reload").status()).isEqualTo(200);
         assertThat(put("/v1/agent/leave").status()).isEqualTo(200);
         assertThat(api.control).containsExactly("reload", "leave");
@@ -145,8 +146,8 @@ class AgentRoutesTest {
         api = new TestApi(TestConfigs.with(config, "wan", wan), null);
         api.http.start();
         JsonNode self = get("/v1/agent/self");
-        assertThat(self.at("/Config/PrimaryDatacenter").textValue()).isEqualTo("dc0");
-        assertThat(self.at("/DebugConfig/PrimaryDatacenter").textValue()).isEqualTo("dc0");
+        assertThat(self.at("/Config/PrimaryDatacenter").stringValue()).isEqualTo("dc0");
+        assertThat(self.at("/DebugConfig/PrimaryDatacenter").stringValue()).isEqualTo("dc0");
     }
 
     @Test
@@ -244,7 +245,7 @@ class AgentRoutesTest {
         api.members.others.add(Member.of("n2", self.addr(), self.port(), self.tags(), Member.FAILED));
         api.members.others.add(Member.of("n3", self.addr(), self.port(), self.tags(), Member.LEFT));
 
-        assertThat(get("/v1/operator/raft/configuration?stale").findValuesAsText("Node"))
+        assertThat(get("/v1/operator/raft/configuration?stale").findValuesAsString("Node"))
                 .containsExactly("n1");
     }
 
@@ -262,11 +263,11 @@ class AgentRoutesTest {
     @ValueSource(strings = {"-1", "invalid"})
     void serverWithoutWanPortIsListedWithPortZeroButFormsNoWanPool(String tag) throws IOException {
         api.members.keyringReport = new KeyringReport(1, new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
-        assertThat(get("/v1/agent/members?wan=1").findValuesAsText("Port")).containsExactly("8302");
+        assertThat(get("/v1/agent/members?wan=1").findValuesAsString("Port")).containsExactly("8302");
 
         api.members.self().tags().compute("wan_join_port", (_, _) -> tag);
 
-        assertThat(get("/v1/agent/members?wan=1").findValuesAsText("Port")).containsExactly("0");
-        assertThat(get("/v1/operator/keyring").findValuesAsText("WAN")).containsExactly("false");
+        assertThat(get("/v1/agent/members?wan=1").findValuesAsString("Port")).containsExactly("0");
+        assertThat(get("/v1/operator/keyring").findValuesAsString("WAN")).containsExactly("false");
     }
 }

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -26,6 +25,7 @@ import registry.agent.SingleServer;
 import registry.api.json.Json;
 import registry.common.acl.DefaultPolicy;
 import registry.server.config.AclConfig;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Races the write routes of an agent and a real server against an owner who keeps creating and removing its objects.
@@ -359,11 +359,11 @@ class AuthorizationRaceTest {
         manage("PUT /v1/acl/policy " + new String(policy, UTF_8));
         return manage("PUT /v1/acl/token {\"Policies\":[{\"Name\":\"" + name + "\"}]}")
                 .path("SecretID")
-                .asText();
+                .asString();
     }
 
     private String id(String request) throws IOException {
-        return manage(request).path("ID").asText();
+        return manage(request).path("ID").asString();
     }
 
     private JsonNode manage(String request) throws IOException {

@@ -2,7 +2,6 @@ package registry.agent.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonMappingException;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -27,6 +26,7 @@ import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.net.PercentEncoding;
 import registry.rpc.IgnoredParams;
+import tools.jackson.databind.DatabindException;
 
 /**
  * Tests the middleware that applies to every request, such as path decoding, {@code Host} header validation,
@@ -332,7 +332,7 @@ class DispatcherTest {
             default ->
                 api.servers.content = _ -> {
                     switch (source) {
-                        case "serializer" -> throw JsonMappingException.wrapWithPath(bug, this, "field");
+                        case "serializer" -> throw DatabindException.wrapWithPath(bug, this, "field");
                         case "error" -> throw new ExceptionInInitializerError(bug);
                         default -> throw bug;
                     }

@@ -138,6 +138,6 @@ class HaproxyPermissionsTest {
     private String put(String path, Object body) throws IOException {
         Wire.Response response = api.send("PUT", path + "?token=root", Json.write(body));
         assertThat(response.status()).as(response.text()).isEqualTo(200);
-        return Json.tree(response.text().getBytes(UTF_8)).path("ID").asText();
+        return Json.tree(response.text().getBytes(UTF_8)).path("ID").asString();
     }
 }

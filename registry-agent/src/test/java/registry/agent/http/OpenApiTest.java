@@ -3,8 +3,6 @@ package registry.agent.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
 import java.util.List;
@@ -33,6 +31,8 @@ import registry.api.Weights;
 import registry.api.compat.InheritsFields;
 import registry.api.json.ConsulNamingStrategy;
 import registry.api.json.Json;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.dataformat.yaml.YAMLMapper;
 
 /**
  * Tests that the OpenAPI specification lists exactly the routes that are served, and the fields of services and checks.
@@ -84,7 +84,7 @@ class OpenApiTest {
     void schemaHasExactlyTheFieldsOfResponse(Class<?> type) throws IOException {
         var serialized = new TreeSet<String>();
         Json.mapper()
-                .getSerializerProviderInstance()
+                ._serializationContext()
                 .findValueSerializer(type)
                 .properties()
                 .forEachRemaining(property -> serialized.add(property.getName()));
@@ -125,7 +125,7 @@ class OpenApiTest {
     private static Stream<String> documentedFields(String name) {
         JsonNode schema = specification.requiredAt("/components/schemas/" + name);
         return Stream.concat(
-                schema.path("allOf").findValuesAsText("$ref").stream()
+                schema.path("allOf").findValuesAsString("$ref").stream()
                         .flatMap(reference -> documentedFields(reference.replaceFirst(".*/", ""))),
                 schema.path("properties").propertyStream().map(Map.Entry::getKey));
     }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.awaitWakeUp;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -47,6 +46,7 @@ import registry.server.Server;
 import registry.server.acl.AclEndpoint;
 import registry.server.config.AclConfig;
 import registry.testsupport.PermissionProbes;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Tests the ACL requirements of every route against a real server with a default-deny policy. Each request is sent
@@ -382,7 +382,7 @@ class RoutePermissionsTest {
         sendAsRoot("PUT", "/v1/acl/policy", policy.toString());
         String tokenBody = "{\"Policies\":[{\"Name\":\"" + name + "\"}]}";
         String secret =
-                sendAsRoot("PUT", "/v1/acl/token", tokenBody).path("SecretID").asText();
+                sendAsRoot("PUT", "/v1/acl/token", tokenBody).path("SecretID").asString();
         secrets.put(rules, secret);
         return secret;
     }
@@ -401,14 +401,16 @@ class RoutePermissionsTest {
         String withoutChecks = "{\"Node\":\"node1\",\"Checks\":[]}";
         session = sendAsRoot("PUT", "/v1/session/create", withoutChecks)
                 .path("ID")
-                .asText();
+                .asString();
         String find = "{\"Name\":\"find\",\"Service\":{\"Service\":\"web\"}}";
         query = "";
         for (JsonNode each : sendAsRoot("GET", "/v1/query", "")) {
-            query = each.path("Name").asText().equals("find") ? each.path("ID").asText() : query;
+            query = each.path("Name").asString().equals("find")
+                    ? each.path("ID").asString()
+                    : query;
         }
         query = query.isEmpty()
-                ? sendAsRoot("POST", "/v1/query", find).path("ID").asText()
+                ? sendAsRoot("POST", "/v1/query", find).path("ID").asString()
                 : query;
         sendAsRoot("PUT", "/v1/agent/service/register", "{\"Name\":\"api\",\"Check\":{\"TTL\":\"1h\"}}");
         sendAsRoot("PUT", "/v1/agent/service/register", "{\"ID\":\"second\",\"Name\":\"db\"}");
@@ -501,12 +503,11 @@ class RoutePermissionsTest {
 
         send(secret, "PUT", "/v1/agent/check/pass/shared", "");
         JsonNode checks = sendAsRoot("GET", "/v1/agent/checks", "");
-        assertThat(checks.at("/shared/Status").asText()).isEqualTo("critical");
-        assertThat(checks.at("/shared@b/Status").asText()).isEqualTo("passing");
+        assertThat(checks.at("/shared/Status").asString()).isEqualTo("critical");
+        assertThat(checks.at("/shared@b/Status").asString()).isEqualTo("passing");
 
         send(secret, "PUT", "/v1/agent/check/deregister/shared", "");
-        assertThat(sendAsRoot("GET", "/v1/agent/checks", "").fieldNames())
-                .toIterable()
+        assertThat(sendAsRoot("GET", "/v1/agent/checks", "").propertyNames())
                 .contains("shared")
                 .doesNotContain("shared@b");
     }
@@ -562,16 +563,16 @@ class RoutePermissionsTest {
 
         await().untilAsserted(() -> {
             JsonNode checks = sendAsRoot("GET", "/v1/agent/checks", "");
-            assertThat(checks.at("/reader-n1/Output").asText()).endsWith("password");
-            assertThat(checks.at("/reader-far/Output").asText()).endsWith("password");
-            assertThat(checks.at("/limited-n1/Status").asText()).isEqualTo("warning");
-            assertThat(checks.at("/limited-n1/Output").asText()).contains("no permission");
-            assertThat(checks.at("/limited-far/Output").asText()).contains("could not be found", "node:read");
+            assertThat(checks.at("/reader-n1/Output").asString()).endsWith("password");
+            assertThat(checks.at("/reader-far/Output").asString()).endsWith("password");
+            assertThat(checks.at("/limited-n1/Status").asString()).isEqualTo("warning");
+            assertThat(checks.at("/limited-n1/Output").asString()).contains("no permission");
+            assertThat(checks.at("/limited-far/Output").asString()).contains("could not be found", "node:read");
         });
         sendAsRoot("PUT", "/v1/agent/check/fail/own?note=password", "");
         assertThat(sendAsRoot("GET", "/v1/agent/checks", "")
                         .at("/limited-node/Output")
-                        .asText())
+                        .asString())
                 .contains("no permission");
     }
 
@@ -614,7 +615,7 @@ class RoutePermissionsTest {
         String created = "{\"Name\":\"observer\",\"Rules\":\"agent_prefix \\\"\\\" { policy = \\\"read\\\" }\"}";
         sendAsRoot("PUT", "/v1/acl/policy", created);
         JsonNode token = sendAsRoot("PUT", "/v1/acl/token", "{\"Policies\":[{\"Name\":\"observer\"}]}");
-        String secret = token.path("SecretID").asText();
+        String secret = token.path("SecretID").asString();
         assertThat(send(secret, "GET", self, "").status()).isEqualTo(200);
 
         // The agent notices the outage only if its blocking query for the token has started.
@@ -628,7 +629,7 @@ class RoutePermissionsTest {
         awaitWakeUp().until(() -> servers.resolutionCount.get() > before);
         // Change the token's policy. The agent sees this change only if its blocking query for the token has resumed.
         String policy =
-                sendAsRoot("GET", "/v1/acl/policy/name/observer", "").path("ID").asText();
+                sendAsRoot("GET", "/v1/acl/policy/name/observer", "").path("ID").asString();
         sendAsRoot("PUT", "/v1/acl/policy/" + policy, "{\"Name\":\"observer\",\"Rules\":\"\"}");
         awaitWakeUp()
                 .untilAsserted(
@@ -645,7 +646,7 @@ class RoutePermissionsTest {
             // Read the line before deleting the token, because the agent checks the permission when it sends a line.
             log.readHeaders();
             assertThat(new String(log.chunk(), UTF_8)).isEqualTo("seen");
-            sendAsRoot("DELETE", "/v1/acl/token/" + token.path("AccessorID").asText(), "");
+            sendAsRoot("DELETE", "/v1/acl/token/" + token.path("AccessorID").asString(), "");
             awaitWakeUp()
                     .untilAsserted(() ->
                             assertThat(send(secret, "GET", self, "").status()).isEqualTo(403));

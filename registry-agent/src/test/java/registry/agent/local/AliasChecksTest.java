@@ -9,7 +9,6 @@ import static registry.api.CheckStatus.PASSING;
 import static registry.api.CheckStatus.WARNING;
 import static registry.common.acl.Authorizer.ALLOW_ALL;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -26,6 +25,7 @@ import registry.api.CheckStatus;
 import registry.api.HealthCheck;
 import registry.api.NodeService;
 import registry.common.task.VirtualClock;
+import tools.jackson.databind.node.ObjectNode;
 
 class AliasChecksTest {
     private static final Duration HOUR = Duration.ofHours(1);

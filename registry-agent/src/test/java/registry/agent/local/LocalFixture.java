@@ -3,7 +3,6 @@ package registry.agent.local;
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.testsupport.Waits.awaitWakeUp;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -29,6 +28,7 @@ import registry.api.json.Json;
 import registry.common.task.Clock;
 import registry.rpc.ServerClient;
 import registry.server.storage.NodeStore;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A test fixture that opens and closes a {@link LocalState} as an agent does, using a real database and fake servers.

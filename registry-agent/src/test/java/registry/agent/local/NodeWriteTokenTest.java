@@ -8,7 +8,6 @@ import static registry.api.CheckStatus.WARNING;
 import static registry.common.acl.Authorizer.ALLOW_ALL;
 import static registry.testsupport.Waits.awaitWakeUp;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -36,6 +35,7 @@ import registry.server.ServerRoutes;
 import registry.server.catalog.CatalogEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.health.HealthEndpoint;
+import tools.jackson.databind.JsonNode;
 
 /** Tests against a real server that anti-entropy needs node:write, and no other permission. */
 class NodeWriteTokenTest {
@@ -94,7 +94,7 @@ class NodeWriteTokenTest {
 
         awaitChecks("repaired passing", "new passing");
         assertThat(read(CatalogEndpoint.NODE_SERVICES, ROOT).path("Services"))
-                .map(service -> service.path("ID").asText())
+                .map(service -> service.path("ID").asString())
                 .containsExactly("repaired", "replaced");
         assertThat(rejections).isEmpty();
         assertThat(read(CatalogEndpoint.NODE_SERVICES, agentToken).path("Services"))
@@ -181,7 +181,7 @@ class NodeWriteTokenTest {
     private void deleteServiceToken() throws InterruptedException {
         var self = ServerRequest.of(ServerRoutes.find("GET /v1/acl/token/self"), new Credential.Token(serviceToken));
         String accessor =
-                Json.tree(single.server.call(self).body()).path("AccessorID").asText();
+                Json.tree(single.server.call(self).body()).path("AccessorID").asString();
         single.server.call(
                 ServerRequest.of(ServerRoutes.find("DELETE /v1/acl/token/"), new Credential.Token(ROOT), accessor));
     }
@@ -212,8 +212,8 @@ class NodeWriteTokenTest {
     private List<String> checks() throws InterruptedException {
         return read(HealthEndpoint.NODE, ROOT)
                 .valueStream()
-                .map(check -> check.path("CheckID").asText() + " "
-                        + check.path("Status").asText())
+                .map(check -> check.path("CheckID").asString() + " "
+                        + check.path("Status").asString())
                 .filter(check -> !check.startsWith(HealthCheck.SERF_HEALTH))
                 .toList();
     }

@@ -8,7 +8,6 @@ import static registry.common.acl.Authorizer.ALLOW_ALL;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 import static registry.testsupport.Waits.awaitWakeUp;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -47,6 +46,7 @@ import registry.server.members.AgentNodeEndpoint;
 import registry.server.snapshot.RestoreUploader;
 import registry.server.snapshot.SnapshotArchive;
 import registry.server.state.Tx;
+import tools.jackson.databind.JsonNode;
 
 /** Tests anti-entropy against a real server whose catalog has the node with another ID. */
 class OtherNodeIdTest {
@@ -180,7 +180,7 @@ class OtherNodeIdTest {
     private void replacePredecessor(String checkId) throws Exception {
         awaitRejection();
         state.addCheck(ALLOW_ALL, Checks.ttl(checkId, Duration.ofHours(1)));
-        assertThat(read(CatalogEndpoint.NODE_SERVICES).findValuesAsText("ID")).containsExactly(OTHER_ID, "db", "web");
+        assertThat(read(CatalogEndpoint.NODE_SERVICES).findValuesAsString("ID")).containsExactly(OTHER_ID, "db", "web");
         assertThat(checkIds()).containsExactly(HealthCheck.SERF_HEALTH);
 
         register(OTHER_ID, "Check", SerfHealth.critical("n1"));
@@ -227,7 +227,7 @@ class OtherNodeIdTest {
 
         awaitWakeUp()
                 .until(() -> !read(CatalogEndpoint.NODE_SERVICES)
-                        .findValuesAsText("ID")
+                        .findValuesAsString("ID")
                         .contains("db"));
     }
 
@@ -245,9 +245,9 @@ class OtherNodeIdTest {
     private void awaitTakeover(String tag) {
         awaitWakeUp().untilAsserted(() -> {
             JsonNode node = read(CatalogEndpoint.NODE_SERVICES);
-            assertThat(node.findValuesAsText("ID"))
+            assertThat(node.findValuesAsString("ID"))
                     .containsExactly(LocalFixture.node().id(), "web");
-            assertThat(node.at("/Services/0/Tags/0").asText()).isEqualTo(tag);
+            assertThat(node.at("/Services/0/Tags/0").asString()).isEqualTo(tag);
             assertThat(state.services().get("web").tags()).containsExactly(tag);
             assertThat(state.nameProblem()).isEmpty();
             assertThat(rejections).isEmpty();
@@ -281,7 +281,7 @@ class OtherNodeIdTest {
     }
 
     private List<String> checkIds() throws InterruptedException {
-        return read(HealthEndpoint.NODE).findValuesAsText("CheckID");
+        return read(HealthEndpoint.NODE).findValuesAsString("CheckID");
     }
 
     private List<JsonNode> catalog() throws InterruptedException {

@@ -3,10 +3,10 @@ package registry.agent.watch;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import org.junit.jupiter.api.Test;
 import registry.agent.config.WatchDefinition;
 import registry.common.client.RegistryClient;
+import tools.jackson.databind.node.JsonNodeFactory;
 
 class AgentSourceTest {
     @Test

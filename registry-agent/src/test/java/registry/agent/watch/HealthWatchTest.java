@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -38,6 +37,7 @@ import registry.api.HealthSummary.Symptom;
 import registry.api.json.Json;
 import registry.common.task.SleeplessClock;
 import registry.common.task.VirtualClock;
+import tools.jackson.databind.JsonNode;
 
 /** Tests delivery and message texts. {@code NotificationSimulationTest} tests when messages are due. */
 class HealthWatchTest {
@@ -113,7 +113,7 @@ class HealthWatchTest {
     }
 
     private List<String> texts() {
-        return deliveries.stream().map(each -> each.path("text").asText()).toList();
+        return deliveries.stream().map(each -> each.path("text").asString()).toList();
     }
 
     private static Problem down(Kind kind, String name, String detail) {
@@ -157,9 +157,9 @@ class HealthWatchTest {
         Map<String, String> known = new HashMap<>();
         for (JsonNode delivery : deliveries) {
             for (JsonNode change : delivery.path("Changes")) {
-                String to = change.path("To").asText();
-                String previous = known.put(change.path("ID").asText(), to);
-                assertThat(change.path("From").asText())
+                String to = change.path("To").asString();
+                String previous = known.put(change.path("ID").asString(), to);
+                assertThat(change.path("From").asString())
                         .isEqualTo(previous == null ? "healthy" : previous)
                         .isNotEqualTo(to);
             }
@@ -251,7 +251,7 @@ class HealthWatchTest {
         isRegistered = false;
         run(60);
         assertThat(texts().getLast()).startsWith("[CLOSED] web is down");
-        assertThat(deliveries.getLast().at("/Changes/0/To").asText()).isEqualTo("unknown");
+        assertThat(deliveries.getLast().at("/Changes/0/To").asString()).isEqualTo("unknown");
     }
 
     @ParameterizedTest

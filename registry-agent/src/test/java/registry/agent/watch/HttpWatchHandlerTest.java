@@ -4,8 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
@@ -29,6 +27,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.agent.check.SelfSignedTls;
 import registry.api.json.Json;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.node.StringNode;
 
 /** Tests redirects with an HTTP and an HTTPS endpoint, whose ports are written as PLAIN and TLS. */
 class HttpWatchHandlerTest {
@@ -153,7 +153,7 @@ class HttpWatchHandlerTest {
     }
 
     private boolean deliver(String url) throws IOException, InterruptedException {
-        return new HttpWatchHandler(config.put("path", withPorts(url))).handle(7, new TextNode("SECRET"));
+        return new HttpWatchHandler(config.put("path", withPorts(url))).handle(7, new StringNode("SECRET"));
     }
 
     private void redirect(String path, int status, String location) {

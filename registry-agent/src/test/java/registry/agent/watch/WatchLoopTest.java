@@ -6,7 +6,6 @@ import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_SECONDS;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -28,6 +27,7 @@ import registry.common.client.RegistryClient;
 import registry.common.task.SleeplessClock;
 import registry.common.task.VirtualClock;
 import registry.common.tls.ClientTls;
+import tools.jackson.databind.node.ObjectNode;
 
 class WatchLoopTest {
     private final LinkedBlockingQueue<String> handled = new LinkedBlockingQueue<>();
@@ -52,7 +52,7 @@ class WatchLoopTest {
 
     private static WatchDefinition watch(String json) {
         var parameters = (ObjectNode) Json.tree(json.getBytes(StandardCharsets.UTF_8));
-        return new WatchDefinition(parameters.path("type").asText(), parameters);
+        return new WatchDefinition(parameters.path("type").asString(), parameters);
     }
 
     private void run(String json) {

@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAKEUP_TIMEOUT;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -27,6 +25,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 import registry.agent.config.WatchDefinition;
 import registry.api.json.Json;
 import registry.common.tls.ClientTls;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 class WatchRunnerTest {
     @TempDir
@@ -73,7 +73,7 @@ class WatchRunnerTest {
 
     private static WatchDefinition watch(String json) {
         var parameters = (ObjectNode) Json.tree(json.getBytes(StandardCharsets.UTF_8));
-        return new WatchDefinition(parameters.path("type").asText(), parameters);
+        return new WatchDefinition(parameters.path("type").asString(), parameters);
     }
 
     private WatchDefinition appending(String file) {
@@ -337,7 +337,7 @@ class WatchRunnerTest {
 
     @Test
     void timesOutWhenUnreadInputExceedsPipeCapacity() {
-        var big = JsonNodeFactory.instance.textNode("y".repeat(2 << 20));
+        var big = JsonNodeFactory.instance.stringNode("y".repeat(2 << 20));
         var handler = new ScriptWatchHandler(List.of("sleep", "60"), _ -> {}, Duration.ofSeconds(1), _ -> {});
         assertThatThrownBy(() -> handler.handle(0, big)).hasMessage("timed out after 1s");
     }
@@ -346,7 +346,7 @@ class WatchRunnerTest {
     void deliversInputThatExceedsPipeCapacity() throws Exception {
         var output = new ArrayList<String>();
         new ScriptWatchHandler(List.of("wc", "-c"), output::add)
-                .handle(0, JsonNodeFactory.instance.textNode("y".repeat(2_000_000)));
+                .handle(0, JsonNodeFactory.instance.stringNode("y".repeat(2_000_000)));
         assertThat(output).containsExactly("2000003\n");
     }
 

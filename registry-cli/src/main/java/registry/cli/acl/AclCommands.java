@@ -2,7 +2,6 @@ package registry.cli.acl;
 
 import static registry.cli.client.AgentConnection.decode;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
@@ -29,6 +28,7 @@ import registry.common.acl.Rule;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The {@code registry acl} subcommands that clone a token, bootstrap the ACL system, set an agent token, list denials,

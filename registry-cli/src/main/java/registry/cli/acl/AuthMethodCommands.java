@@ -3,8 +3,6 @@ package registry.cli.acl;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static registry.cli.client.AgentConnection.decode;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -20,6 +18,8 @@ import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.os.DurableFiles;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The commands {@code acl auth-method}, {@code acl binding-rule}, {@code login} and {@code logout}. */
 public final class AuthMethodCommands {
@@ -155,7 +155,7 @@ public final class AuthMethodCommands {
     /** Returns the ID of the only binding rule whose ID starts with the value of {@code -id}. */
     private static String ruleId(Flags flags, AgentConnection agent, String errorPrefix) {
         String prefix = require(flags, "id");
-        List<String> ids = agent.getJson(errorPrefix, RULE_PATH + "s").findValuesAsText("ID").stream()
+        List<String> ids = agent.getJson(errorPrefix, RULE_PATH + "s").findValuesAsString("ID").stream()
                 .filter(id -> id.startsWith(prefix))
                 .toList();
         if (ids.size() != 1) {
@@ -198,10 +198,10 @@ public final class AuthMethodCommands {
 
     private static ObjectNode ruleBody(ObjectNode body, Flags flags) {
         setFields(body, flags, RULE_FIELDS);
-        body.putIfAbsent("BindType", body.textNode("service"));
+        body.putIfAbsent("BindType", body.stringNode("service"));
         if (flags.isGiven("bind-vars")) {
             pairs(flags, "bind-vars").forEach(body.putObject("BindVars")::put);
-        } else if (!body.path("BindType").asText().equals("templated-policy")) {
+        } else if (!body.path("BindType").asString("").equals("templated-policy")) {
             body.remove("BindVars");
         }
         return body;
@@ -250,7 +250,7 @@ public final class AuthMethodCommands {
                         ? field.getKey() + ":\n" + new String(Json.writePretty(field.getValue()), UTF_8).strip()
                         : "%-15s%s"
                                 .formatted(
-                                        field.getKey() + ":", field.getValue().asText()))
+                                        field.getKey() + ":", field.getValue().asString("")))
                 .collect(Collectors.joining("\n"));
     }
 }

@@ -1,6 +1,5 @@
 package registry.cli.acl;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -20,6 +19,7 @@ import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
 import registry.common.hcl.HclParser;
 import registry.common.os.TextFiles;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The {@code registry acl templated-policy} subcommands, and the flags that attach templated policies to tokens and
@@ -151,11 +151,11 @@ public final class TemplatedPolicies {
 
     private static String name(JsonNode variables, String file) {
         JsonNode name = variables.path(variables.has("name") ? "name" : "Name");
-        if (!(variables.isObject() || variables.isNull()) || name.isContainerNode()) {
+        if (!(variables.isObject() || variables.isNull()) || name.isContainer()) {
             throw new CommandException("Failed to parse %s: the variables are %s, expected { Name = \"NAME\" }"
                     .formatted(file, variables));
         }
-        return name.asText("");
+        return name.asString("");
     }
 
     private static TemplatedPolicy policy(String template, String name) {

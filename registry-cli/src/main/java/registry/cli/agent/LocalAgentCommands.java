@@ -2,7 +2,6 @@ package registry.cli.agent;
 
 import static registry.cli.client.AgentConnection.decode;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.FilterOutputStream;
 import java.util.Map;
 import java.util.Optional;
@@ -13,6 +12,7 @@ import registry.cli.terminal.StopSignals;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
+import tools.jackson.databind.JsonNode;
 
 /** The {@code info}, {@code reload}, {@code monitor} and {@code maint} commands, which act on a single agent. */
 public final class LocalAgentCommands {
@@ -28,7 +28,7 @@ public final class LocalAgentCommands {
                         section.getValue()
                                 .propertyStream()
                                 .map(stat ->
-                                        stat.getKey() + " = " + stat.getValue().asText())
+                                        stat.getKey() + " = " + stat.getValue().asString(""))
                                 .sorted()
                                 .forEach(line -> terminal.println("\t" + line));
                     });
@@ -113,7 +113,7 @@ public final class LocalAgentCommands {
         agent.getForHint("/v1/agent/checks", JsonNode.class).stream()
                 .flatMap(JsonNode::propertyStream)
                 .filter(check -> check.getKey().equalsIgnoreCase(id))
-                .map(check -> check.getValue().path("Notes").asText())
+                .map(check -> check.getValue().path("Notes").asString(""))
                 .filter(notes -> !notes.equals(HealthCheck.maintenanceNotes(service.isEmpty(), reason)))
                 .forEach(notes -> terminal.printError(
                         "Warning: Maintenance was already enabled, and the earlier reason stays in effect: " + notes));
@@ -131,7 +131,7 @@ public final class LocalAgentCommands {
         }
         String node = agent.getJson(errorPrefix, "/v1/agent/self")
                 .at("/Config/NodeName")
-                .asText("");
+                .asString("");
         for (JsonNode json : agent.getJson(errorPrefix, "/v1/agent/checks")) {
             HealthCheck check = decode(json, HealthCheck.class);
             String id = check.checkId();

@@ -2,7 +2,6 @@ package registry.cli.catalog;
 
 import static registry.cli.client.AgentConnection.decode;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -20,6 +19,7 @@ import registry.cli.terminal.Terminal;
 import registry.cli.terminal.TextTable;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
+import tools.jackson.databind.JsonNode;
 
 /** The {@code registry catalog} subcommands. */
 public final class CatalogCommands {
@@ -105,7 +105,7 @@ public final class CatalogCommands {
                             service.getKey(),
                             service.getValue()
                                     .valueStream()
-                                    .map(JsonNode::asText)
+                                    .map(JsonNode::asString)
                                     .toList()));
         } else {
             if (flags.isGiven("node-meta")) {

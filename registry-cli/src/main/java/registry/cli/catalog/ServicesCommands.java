@@ -2,9 +2,6 @@ package registry.cli.catalog;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonInclude.Include;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.math.BigInteger;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,13 +19,17 @@ import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 import registry.common.client.UrlQuery;
 import registry.common.net.IpAddresses;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The {@code registry services} subcommands. */
 public final class ServicesCommands {
     /** Omits empty fields, but keeps the empty values of a map. */
     private static final ObjectMapper NON_EMPTY_MAPPER = Json.mapper()
-            .copy()
-            .setDefaultPropertyInclusion(JsonInclude.Value.construct(Include.NON_EMPTY, Include.ALWAYS));
+            .rebuild()
+            .changeDefaultPropertyInclusion(_ -> JsonInclude.Value.construct(Include.NON_EMPTY, Include.ALWAYS))
+            .build();
 
     private static final Pattern TAGGED_ADDRESS = Pattern.compile("([^=]+)=(.+):([0-9]{1,5})");
 
@@ -53,7 +54,7 @@ public final class ServicesCommands {
                     .forEach(service -> bodies.add(registration(service)));
         }
         for (JsonNode body : bodies) {
-            String name = body.path("Name").asText();
+            String name = body.path("Name").asString("");
             agent.putJson("Error registering service \"%s\"".formatted(name), "/v1/agent/service/register", body);
             terminal.println("Registered service: " + name);
         }

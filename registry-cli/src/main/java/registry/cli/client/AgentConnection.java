@@ -1,6 +1,5 @@
 package registry.cli.client;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -38,6 +37,7 @@ import registry.common.os.TextFiles;
 import registry.common.tls.ClientTls;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The connection from a command to an agent. It is configured by the same flags and environment variables as the Consul

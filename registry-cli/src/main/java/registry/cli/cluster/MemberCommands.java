@@ -2,7 +2,6 @@ package registry.cli.cluster;
 
 import static registry.cli.client.AgentConnection.decode;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -22,6 +21,7 @@ import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.net.IpAddresses;
+import tools.jackson.databind.JsonNode;
 
 /** The {@code members}, {@code join}, {@code leave}, {@code force-leave}, {@code event} and {@code exec} commands. */
 public final class MemberCommands {

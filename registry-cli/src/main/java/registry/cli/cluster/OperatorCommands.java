@@ -3,9 +3,6 @@ package registry.cli.cluster;
 import static registry.cli.client.AgentConnection.decode;
 import static registry.cli.client.AgentConnection.wasApplied;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -24,6 +21,9 @@ import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.util.Plurals;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.node.StringNode;
 
 /** The {@code registry operator} subcommands. */
 public final class OperatorCommands {
@@ -40,9 +40,9 @@ public final class OperatorCommands {
             terminal.println("MaxTrailingLogs = " + Long.toUnsignedString(config.maxTrailingLogs()));
             terminal.println("MinQuorum = " + Long.toUnsignedString(config.minQuorum()));
             terminal.println("ServerStabilizationTime = " + GoDuration.format(config.serverStabilizationTime()));
-            terminal.println("RedundancyZoneTag = " + new TextNode(config.redundancyZoneTag()));
+            terminal.println("RedundancyZoneTag = " + new StringNode(config.redundancyZoneTag()));
             terminal.println("DisableUpgradeMigration = " + config.disableUpgradeMigration());
-            terminal.println("UpgradeVersionTag = " + new TextNode(config.upgradeVersionTag()));
+            terminal.println("UpgradeVersionTag = " + new StringNode(config.upgradeVersionTag()));
         });
     }
 

@@ -1,8 +1,5 @@
 package registry.cli.cluster;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -43,6 +40,9 @@ import registry.server.snapshot.ArchiveInfo;
 import registry.server.snapshot.SnapshotArchive;
 import registry.server.state.State;
 import registry.server.state.StateCodec;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The {@code registry snapshot} subcommands and {@code registry import}. */
 public final class SnapshotCommands {
@@ -110,10 +110,10 @@ public final class SnapshotCommands {
         if (names.contains("dc") || names.contains("node") || names.contains("status")) {
             JsonNode self = agent.getJson(SAVE_FAILED, "/v1/agent/self");
             if (names.contains("dc")) {
-                suffix += "-" + self.at("/Config/Datacenter").asText();
+                suffix += "-" + self.at("/Config/Datacenter").asString("");
             }
             if (names.contains("node")) {
-                suffix += "-" + self.at("/Config/NodeName").asText();
+                suffix += "-" + self.at("/Config/NodeName").asString("");
             }
             JsonNode isLeader = self.at("/Stats/consul/leader");
             if (names.contains("status") && !isLeader.isMissingNode()) {
@@ -182,7 +182,7 @@ public final class SnapshotCommands {
             String datacenter = selectedDatacenter.isEmpty()
                     ? agent.getJson(RESTORE_FAILED, "/v1/catalog/datacenters")
                             .path(0)
-                            .asText()
+                            .asString("")
                     : selectedDatacenter;
             ConsulState.Imported imported = ConsulState.open(directory).convert(datacenter);
             upload(agent, imported::writeTo);
@@ -296,7 +296,8 @@ public final class SnapshotCommands {
             return;
         }
         var headerText = new TextTable(TextTable.WIDE);
-        header.forEachEntry((name, value) -> headerText.row(name.equals("MadeBy") ? "Made by" : name, value.asText()));
+        header.forEachEntry(
+                (name, value) -> headerText.row(name.equals("MadeBy") ? "Made by" : name, value.asString("")));
         var statsText =
                 new TextTable(TextTable.WIDE).row(" Type", "Count", "Size").row(" ----", "----", "----");
         tables.forEach(
@@ -393,7 +394,7 @@ public final class SnapshotCommands {
         for (ObjectNode body : bodies) {
             try {
                 if (kind == RegistrationKind.CHECK
-                        && HealthCheck.isMaintenance(body.path("ID").asText())) {
+                        && HealthCheck.isMaintenance(body.path("ID").asString(""))) {
                     enableMaintenance(agent, body);
                 } else {
                     agent.putJson(IMPORT_FAILED, "/v1/agent/%s/register".formatted(kind), body);
@@ -401,7 +402,7 @@ public final class SnapshotCommands {
                 registered++;
             } catch (CommandException e) {
                 terminal.printError(
-                        "Skipped: %s %s: %s".formatted(kind, body.path("ID").asText(), e.text()));
+                        "Skipped: %s %s: %s".formatted(kind, body.path("ID").asString(""), e.text()));
             }
         }
         terminal.println("Registered %ss: %d".formatted(kind, registered));
@@ -409,13 +410,13 @@ public final class SnapshotCommands {
     }
 
     private static void enableMaintenance(AgentConnection agent, JsonNode check) {
-        String service = check.path("ServiceID").asText();
+        String service = check.path("ServiceID").asString("");
         agent.call(
                 IMPORT_FAILED,
                 "PUT",
                 service.isEmpty() ? "/v1/agent/maintenance" : UrlQuery.path("/v1/agent/service/maintenance/", service),
                 new UrlQuery()
                         .add("enable", "true")
-                        .addIfNotEmpty("reason", check.path("Notes").asText()));
+                        .addIfNotEmpty("reason", check.path("Notes").asString("")));
     }
 }

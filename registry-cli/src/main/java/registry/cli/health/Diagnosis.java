@@ -1,8 +1,8 @@
 package registry.cli.health;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import registry.api.HealthSummary.State;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The result of {@code registry why} for one service or node. */
 interface Diagnosis {

@@ -1,6 +1,5 @@
 package registry.cli.health;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.time.ZoneId;
@@ -27,6 +26,7 @@ import registry.common.cli.SpellingSuggestions;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
 import registry.common.limit.DecodingMemory;
+import tools.jackson.databind.JsonNode;
 
 /** The {@code status}, {@code why}, {@code dismiss} and {@code checks history} commands, which Consul does not have. */
 public final class HealthCommands {
@@ -179,7 +179,7 @@ public final class HealthCommands {
         listOrEmpty(agent, "/v1/catalog/nodes", new UrlQuery(), Node[].class).forEach(node -> names.add(node.node()));
         if (!isNode) {
             find(agent, "/v1/catalog/services", new UrlQuery(), JsonNode.class)
-                    .ifPresent(services -> services.fieldNames().forEachRemaining(names::add));
+                    .ifPresent(services -> services.propertyNames().forEach(names::add));
             summary.serviceStates().forEach(entry -> names.add(entry.name()));
         }
         return SpellingSuggestions.of(name, names);

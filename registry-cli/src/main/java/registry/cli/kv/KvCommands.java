@@ -3,9 +3,6 @@ package registry.cli.kv;
 import static registry.cli.client.AgentConnection.decode;
 import static registry.cli.client.AgentConnection.wasApplied;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.TextNode;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -36,6 +33,9 @@ import registry.cli.terminal.TextTable;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.StringNode;
 
 /** The {@code registry kv} subcommands. */
 public final class KvCommands {
@@ -104,7 +104,7 @@ public final class KvCommands {
         if (flags.isJson()) {
             terminal.printJson(keys || recurse ? found : found.path(0));
         } else if (keys) {
-            found.forEach(name -> terminal.println(name.asText()));
+            found.forEach(name -> terminal.println(name.asString("")));
         } else {
             print(decode(found.path(0), KvPair.class), flags, terminal);
         }
@@ -238,7 +238,7 @@ public final class KvCommands {
             out.print(count.getAndIncrement() == 0 ? "[\n" : ",\n");
             out.print("\t{\n\t\t\"key\": %s,\n\t\t\"flags\": %s,\n\t\t\"value\": \""
                     .formatted(
-                            Terminal.escaped(new TextNode(pair.key()).toString()),
+                            Terminal.escaped(new StringNode(pair.key()).toString()),
                             Long.toUnsignedString(pair.flags())));
             out.print(Base64.getEncoder().encodeToString(value(pair)) + "\"\n\t}");
         };

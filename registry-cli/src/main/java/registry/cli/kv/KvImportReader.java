@@ -1,10 +1,5 @@
 package registry.cli.kv;
 
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.NullNode;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.Locale;
@@ -14,6 +9,12 @@ import registry.api.compat.GoBase64;
 import registry.api.json.Json;
 import registry.api.json.Strings;
 import registry.cli.terminal.CommandException;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.exc.JacksonIOException;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.NullNode;
 
 /**
  * Reads the input of {@code kv import}, a JSON array, one entry at a time.
@@ -58,7 +59,9 @@ final class KvImportReader {
                 throw invalid("line %d: more JSON follows, expected a single array"
                         .formatted(parser.currentTokenLocation().getLineNr()));
             }
-        } catch (JsonProcessingException e) {
+        } catch (JacksonIOException e) {
+            throw e.getCause();
+        } catch (JacksonException e) {
             throw invalid(Json.describe(e));
         }
     }
@@ -68,7 +71,7 @@ final class KvImportReader {
             throw mismatch(location, entry, "an object such as " + EXAMPLE);
         }
         JsonNode name = field(entry, "key");
-        String key = name.isTextual() ? prefix + name.asText() : "";
+        String key = name.isString() ? prefix + name.asString("") : "";
         if (key.isEmpty()) {
             throw mismatch(location + ": key", name, "a non-empty string");
         }
@@ -83,17 +86,17 @@ final class KvImportReader {
         if (!isUnsigned && !flags.isNull()) {
             throw mismatch(location + ": flags", flags, "an unsigned 64-bit integer");
         }
-        return flags.longValue();
+        return flags.numberValue().longValue();
     }
 
     /** Decodes a value. Errors do not quote it, because it may be a secret. */
     private static byte[] value(JsonNode value, String location) {
-        if (!value.isTextual() && !value.isNull()) {
+        if (!value.isString() && !value.isNull()) {
             throw invalid("%s: value is a JSON %s, expected a Base64 string"
                     .formatted(location, value.getNodeType().name().toLowerCase(Locale.ROOT)));
         }
         try {
-            return GoBase64.decode(value.asText(""));
+            return GoBase64.decode(value.asString(""));
         } catch (IllegalArgumentException e) {
             throw new CommandException("Error base 64 decoding value of %s: %s".formatted(location, e.getMessage()));
         }

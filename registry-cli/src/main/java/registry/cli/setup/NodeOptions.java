@@ -2,7 +2,6 @@ package registry.cli.setup;
 
 import static java.util.stream.Collectors.joining;
 
-import com.fasterxml.jackson.databind.node.TextNode;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
@@ -10,6 +9,7 @@ import java.util.regex.Pattern;
 import registry.agent.config.AgentConfig;
 import registry.cli.terminal.CommandException;
 import registry.common.cli.Flags;
+import tools.jackson.databind.node.StringNode;
 
 /**
  * The choices that {@code registry setup} turns into a configuration file.
@@ -195,6 +195,6 @@ record NodeOptions(boolean isServer, List<String> servers, String datacenter, bo
     }
 
     private static String quoted(String text) {
-        return new TextNode(text).toString();
+        return new StringNode(text).toString();
     }
 }

@@ -1,6 +1,5 @@
 package registry.cli.setup;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Files;
@@ -17,6 +16,7 @@ import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 import registry.common.os.ShellWords;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The {@code registry setup} command. It generates a configuration file, validates it with the agent's loader before
@@ -90,7 +90,7 @@ public final class SetupCommand {
         printStep(terminal, "Start the agent:", startCommand(file));
         // A key that was passed in is never printed, so that it stays out of automation logs.
         if (effective.isServer() && !flags.isGiven("encrypt")) {
-            String effectiveKey = loaded.settings().path("encrypt").asText();
+            String effectiveKey = loaded.settings().path("encrypt").asString("");
             printJoinSteps(terminal, effective, address, effectiveKey, flags.isGiven("bind"));
         }
         if (effective.hasAcls() && effective.canBootstrap() && !flags.isGiven("encrypt")) {
@@ -165,8 +165,8 @@ public final class SetupCommand {
                 .filter(key -> {
                     String pointer = "/" + key.replace('.', '/');
                     // With -acl=false, the file has no acl.enabled.
-                    String value = written.at(pointer).asText("false");
-                    return !value.equals(loaded.settings().at(pointer).asText("false"));
+                    String value = written.at(pointer).asString("false");
+                    return !value.equals(loaded.settings().at(pointer).asString("false"));
                 })
                 .toList();
     }

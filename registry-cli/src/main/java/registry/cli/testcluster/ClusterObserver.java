@@ -2,7 +2,6 @@ package registry.cli.testcluster;
 
 import static registry.cli.testcluster.Deadline.require;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -14,6 +13,7 @@ import registry.api.RaftConfiguration;
 import registry.api.RaftConfiguration.RaftServer;
 import registry.api.json.Json;
 import registry.cli.testcluster.ClusterLayout.Listener;
+import tools.jackson.databind.JsonNode;
 
 /** Finds the leader of a test cluster, and waits until the agents have reacted to a change. */
 record ClusterObserver(List<TestAgent> agents) {
@@ -59,7 +59,7 @@ record ClusterObserver(List<TestAgent> agents) {
 
     private static boolean follows(TestAgent agent, TestAgent leader) throws InterruptedException {
         try {
-            return agent.get("/v1/status/leader").asText().equals(leader.address(Listener.RPC));
+            return agent.get("/v1/status/leader").asString("").equals(leader.address(Listener.RPC));
         } catch (IOException startingOrStopping) {
             return false;
         }
@@ -135,9 +135,8 @@ record ClusterObserver(List<TestAgent> agents) {
     private void requireCurrentIdentities(TestAgent leader) throws IOException, InterruptedException {
         List<Node> nodes = leader.list("/v1/catalog/nodes", Node[].class);
         JsonNode configuration = leader.get("/v1/operator/raft/configuration");
-        List<RaftServer> peers = Json.mapper()
-                .treeToValue(configuration, RaftConfiguration.class)
-                .servers();
+        List<RaftServer> peers =
+                Json.read(configuration, RaftConfiguration.class).servers();
         for (TestAgent agent : reachableFrom(leader)) {
             String id = nodeId(agent);
             require(nodes.stream().anyMatch(node -> node.id().equals(id)), "%s has not registered its node", agent);

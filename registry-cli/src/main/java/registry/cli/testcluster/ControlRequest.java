@@ -1,12 +1,12 @@
 package registry.cli.testcluster;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import registry.api.duration.GoDuration;
 import registry.api.json.Json;
+import tools.jackson.databind.JsonNode;
 
 /** The JSON body of a control command. An invalid field causes a {@link ControlException}. */
 final class ControlRequest {
@@ -53,10 +53,10 @@ final class ControlRequest {
     }
 
     String text(String field) {
-        if (!body.path(field).isTextual()) {
+        if (!body.path(field).isString()) {
             throw mismatch(field, body.path(field), "a string");
         }
-        return body.path(field).asText();
+        return body.path(field).asString("");
     }
 
     @Nullable
@@ -77,10 +77,10 @@ final class ControlRequest {
     }
 
     private List<TestAgent> agents(String location, JsonNode names) {
-        if (!names.isArray() || names.isEmpty() || !names.valueStream().allMatch(JsonNode::isTextual)) {
+        if (!names.isArray() || names.isEmpty() || !names.valueStream().allMatch(JsonNode::isString)) {
             throw mismatch(location, names, "a list of agent names, such as [\"s1\"]");
         }
-        return names.valueStream().map(name -> cluster.agent(name.asText())).toList();
+        return names.valueStream().map(name -> cluster.agent(name.asString(""))).toList();
     }
 
     private static ControlException mismatch(String location, JsonNode value, String expected) {

@@ -2,7 +2,6 @@ package registry.cli.testcluster;
 
 import static registry.cli.testcluster.Deadline.require;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -15,6 +14,7 @@ import registry.api.Session;
 import registry.api.json.Json;
 import registry.cli.testcluster.TestAgent.State;
 import registry.common.client.UrlQuery;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The agents of a test cluster and the commands of the control API. Each command blocks until it has taken effect;
@@ -208,8 +208,7 @@ final class LocalCluster {
         if (node.isNull()) {
             return;
         }
-        for (String id :
-                Json.mapper().treeToValue(node, CatalogNode.class).services().keySet()) {
+        for (String id : Json.read(node, CatalogNode.class).services().keySet()) {
             require(id.equals("consul") || local.has(id), "the catalog still lists service %s on %s", id, agent);
         }
     }
@@ -250,7 +249,7 @@ final class LocalCluster {
         for (var service : agent.get("/v1/agent/services").properties()) {
             require(services.has(service.getKey()), "the catalog lacks service %s on %s", service.getKey(), agent);
         }
-        List<String> checks = leader.get("/v1/health/node/" + agent.name()).findValuesAsText("CheckID");
+        List<String> checks = leader.get("/v1/health/node/" + agent.name()).findValuesAsString("CheckID");
         for (var check : agent.get("/v1/agent/checks").properties()) {
             require(checks.contains(check.getKey()), "the catalog lacks check %s on %s", check.getKey(), agent);
         }

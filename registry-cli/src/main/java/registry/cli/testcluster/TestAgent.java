@@ -3,7 +3,6 @@ package registry.cli.testcluster;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static registry.cli.testcluster.Deadline.require;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.URI;
@@ -26,6 +25,7 @@ import registry.common.harness.LoggedProcess;
 import registry.common.net.IpAddresses;
 import registry.common.os.DurableFiles;
 import registry.common.os.HostEnvironment;
+import tools.jackson.databind.JsonNode;
 
 /** An agent process of a test cluster. Any thread may query the agent, but only one at a time may change it. */
 final class TestAgent {
@@ -221,7 +221,7 @@ final class TestAgent {
 
     /** Returns the elements of the array that a GET request returns. */
     <T> List<T> list(String path, Class<T[]> type) throws IOException, InterruptedException {
-        return List.of(Json.mapper().treeToValue(get(path), type));
+        return List.of(Json.read(get(path), type));
     }
 
     /**

@@ -2,7 +2,6 @@ package registry.cli.testcluster;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -27,6 +26,7 @@ import registry.common.cli.Flags;
 import registry.common.harness.CleanupReaper;
 import registry.common.os.TemporaryDirectories;
 import registry.server.config.AclConfig;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The {@code registry test-cluster} command, which runs a {@link LocalCluster} and its {@link ControlApi}. The cluster

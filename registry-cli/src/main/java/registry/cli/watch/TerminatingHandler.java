@@ -1,6 +1,5 @@
 package registry.cli.watch;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -11,6 +10,7 @@ import registry.agent.watch.ScriptWatchHandler;
 import registry.agent.watch.WatchHandler;
 import registry.common.os.Libc;
 import registry.common.os.ProcessTrees;
+import tools.jackson.databind.JsonNode;
 
 /** A handler that runs a command, and terminates it when this process exits. */
 final class TerminatingHandler implements WatchHandler {

@@ -1,8 +1,5 @@
 package registry.cli.watch;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -21,6 +18,9 @@ import registry.cli.terminal.StopSignals;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The {@code registry watch} command, which runs a handler on every change or prints the current state. The behavior
@@ -47,7 +47,7 @@ public final class WatchCommand {
         // probes an endpoint that needs no ACL permission.
         JsonNode probe =
                 agent.getJson("Error querying Consul agent", isHealth ? "/v1/agent/members" : "/v1/agent/self");
-        String datacenter = probe.at("/0/Tags/dc").asText();
+        String datacenter = probe.at("/0/Tags/dc").asString("");
         RegistryClient client = agent.client();
         BiConsumer<IOException, Duration> errorListener =
                 (e, retry) -> terminal.printError("Watch errored: type=%s error=\"%s\" retry=%ds"

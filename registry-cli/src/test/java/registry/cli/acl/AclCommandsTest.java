@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -13,6 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.json.Json;
 import registry.cli.CommandLine;
+import tools.jackson.databind.JsonNode;
 
 class AclCommandsTest {
     private static final String ID = "166423ba-beff-2100-7671-580838a3ad2e";
@@ -297,8 +297,8 @@ class AclCommandsTest {
                 """);
 
         assertThat(body.path("ServiceIdentities"))
-                .map(each -> each.path("ServiceName").asText() + ":"
-                        + each.at("/Datacenters/0").asText())
+                .map(each -> each.path("ServiceName").asString() + ":"
+                        + each.at("/Datacenters/0").asString())
                 .containsExactly(expected.split(" "));
     }
 

@@ -3,7 +3,6 @@ package registry.cli.health;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.Arrays;
@@ -16,6 +15,7 @@ import registry.api.HaproxyReport;
 import registry.api.HealthChange;
 import registry.api.HealthSummary;
 import registry.api.json.Json;
+import tools.jackson.databind.JsonNode;
 
 /** Tests the output of {@code registry why}. */
 class ServiceDiagnosisTest {

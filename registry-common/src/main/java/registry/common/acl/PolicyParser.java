@@ -1,7 +1,5 @@
 package registry.common.acl;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -18,6 +16,8 @@ import registry.common.hcl.HclValue.Block;
 import registry.common.hcl.HclValue.Item;
 import registry.common.hcl.HclValue.Literal;
 import registry.common.hcl.HclValue.Sequence;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.StringNode;
 
 /**
  * Parses the rules of an ACL policy, in HCL or JSON.
@@ -205,8 +205,8 @@ public final class PolicyParser {
     /** Returns the value of an attribute. JSON's {@code null} is an empty string. */
     private static String text(Item item) {
         if (item.value() instanceof Literal(JsonNode value)
-                && (value.isTextual() || value.isIntegralNumber() || value.isNull())) {
-            return value.isNull() ? "" : value.asText();
+                && (value.isString() || value.isIntegralNumber() || value.isNull())) {
+            return value.isNull() ? "" : value.asString("");
         }
         throw parseError("expected %s = \"…\"".formatted(item.name()));
     }
@@ -218,8 +218,8 @@ public final class PolicyParser {
                 .orElseThrow(() -> ApiException.rejected(
                         "Invalid %s policy: %s%s; expected read, write%s or deny",
                         keyword,
-                        TextNode.valueOf(level),
-                        name == null ? "" : " for " + TextNode.valueOf(name),
+                        StringNode.valueOf(level),
+                        name == null ? "" : " for " + StringNode.valueOf(name),
                         allowsList ? ", list" : ""));
     }
 
@@ -228,7 +228,7 @@ public final class PolicyParser {
     }
 
     private static ApiException unknownName(Item item) {
-        return parseError("unknown name " + TextNode.valueOf(item.name()));
+        return parseError("unknown name " + StringNode.valueOf(item.name()));
     }
 
     private static ApiException parseError(String reason) {

@@ -1,9 +1,9 @@
 package registry.common.acl;
 
-import com.fasterxml.jackson.databind.node.TextNode;
 import java.util.Arrays;
 import java.util.List;
 import registry.api.ApiException;
+import tools.jackson.databind.node.StringNode;
 
 /**
  * One rule of an ACL policy.
@@ -68,6 +68,6 @@ public record Rule(Resource resource, boolean prefix, String name, AccessLevel a
 
     /** Quotes the name for HCL, in which an interpolation would hide the closing quote. */
     private String quotedName() {
-        return TextNode.valueOf(name).toString().replace("${", "\\u0024{");
+        return StringNode.valueOf(name).toString().replace("${", "\\u0024{");
     }
 }

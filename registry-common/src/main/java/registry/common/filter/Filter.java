@@ -1,7 +1,5 @@
 package registry.common.filter;
 
-import com.fasterxml.jackson.databind.JavaType;
-import com.fasterxml.jackson.databind.introspect.AnnotatedMember;
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
 import java.lang.ref.WeakReference;
@@ -23,6 +21,8 @@ import registry.common.filter.Expression.Match;
 import registry.common.filter.Expression.Not;
 import registry.common.filter.Expression.Operator;
 import registry.common.filter.Expression.Or;
+import tools.jackson.databind.JavaType;
+import tools.jackson.databind.introspect.AnnotatedMember;
 
 /**
  * A compiler from filter expressions to predicates on records. Selectors are the JSON field names. The behavior follows
@@ -42,9 +42,10 @@ public final class Filter {
     private static final ClassValue<Map<String, AnnotatedMember>> FIELDS = new ClassValue<>() {
         @Override
         protected Map<String, AnnotatedMember> computeValue(Class<?> type) {
-            var config = Json.mapper().getSerializationConfig();
+            var classes = Json.mapper().serializationConfig().classIntrospectorInstance();
+            JavaType record = Json.mapper().constructType(type);
             var members = new HashMap<String, AnnotatedMember>();
-            config.introspect(config.constructType(type))
+            classes.introspectForSerialization(record, classes.introspectClassAnnotations(record))
                     .findProperties()
                     .forEach(member -> members.put(member.getName(), member.getAccessor()));
             members.keySet().removeAll(HIDDEN_FIELDS);

@@ -1,8 +1,5 @@
 package registry.common.hcl;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.ByteArrayOutputStream;
 import java.math.BigInteger;
 import java.nio.ByteBuffer;
@@ -16,6 +13,9 @@ import registry.common.hcl.HclValue.Block;
 import registry.common.hcl.HclValue.Item;
 import registry.common.hcl.HclValue.Literal;
 import registry.common.hcl.HclValue.Sequence;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Parses HCL version 1 (github.com/hashicorp/hcl). Interpolations such as {@code ${…}} are not evaluated.
@@ -179,10 +179,10 @@ public final class HclParser {
         int first = peek();
         int start = position;
         return switch (first) {
-            case '"' -> NODES.textNode(string());
+            case '"' -> NODES.stringNode(string());
             default -> {
                 if (first == '<' && !isJson) {
-                    yield NODES.textNode(heredoc());
+                    yield NODES.stringNode(heredoc());
                 }
                 if (first == '-' || (first >= '0' && first <= '9')) {
                     yield number(start, take(WORD));

@@ -1,10 +1,10 @@
 package registry.common.hcl;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /** A value in an HCL document. Unlike a JSON tree, it keeps repeated names and their order. */
 public sealed interface HclValue {
@@ -43,7 +43,7 @@ public sealed interface HclValue {
             for (Item item : items) {
                 JsonNode before = object.path(item.name());
                 JsonNode value = item.value().toJson();
-                boolean concatenates = before.isContainerNode() && value.isContainerNode();
+                boolean concatenates = before.isContainer() && value.isContainer();
                 object.set(item.name(), concatenates ? asArray(before).addAll(asArray(value)) : value);
             }
             return object;

@@ -1,15 +1,14 @@
 package registry.common.limit;
 
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.os.HeapMonitor;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A reservation of the memory for buffering or decoding a response that contains other clients' data. The limits on
@@ -55,23 +54,23 @@ public final class DecodingMemory implements AutoCloseable {
                 JsonParser parser = Json.mapper().createParser(json)) {
             memory.reserveFor(parser);
             return decoder.apply(json);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
+        } catch (JacksonException e) {
+            throw new UncheckedIOException(Json.checked(e));
         }
     }
 
     /** Returns the approximate memory of the parser's current token after decoding. */
-    public static int tokenBytes(JsonParser parser) throws IOException {
-        return TOKEN_BYTES + parser.getTextLength();
+    public static int tokenBytes(JsonParser parser) {
+        return TOKEN_BYTES + parser.getStringLength();
     }
 
     /**
      * Reads a parser to its end, and reserves the memory for decoding the same tokens.
      *
      * @throws ApiException of kind {@code TOO_LARGE} if they do not fit
-     * @throws JsonProcessingException if the input is not valid JSON
+     * @throws JacksonException if the input is not valid JSON
      */
-    public void reserveFor(JsonParser parser) throws IOException {
+    public void reserveFor(JsonParser parser) {
         while (parser.nextToken() != null) {
             reserve(tokenBytes(parser));
         }

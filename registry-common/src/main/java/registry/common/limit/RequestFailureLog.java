@@ -1,6 +1,5 @@
 package registry.common.limit;
 
-import com.fasterxml.jackson.core.JacksonException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
@@ -12,6 +11,7 @@ import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import registry.api.ApiException;
+import tools.jackson.core.JacksonException;
 
 /**
  * The log of unexpected exceptions in HTTP, DNS and RPC requests. Each type of exception is logged once per minute and
@@ -61,7 +61,8 @@ public final class RequestFailureLog {
             case ApiException error ->
                 error.kind() == ApiException.Kind.INTERNAL && cause instanceof ExecutionException task && isBug(task);
             case ExecutionException _, UncheckedIOException _, JacksonException _ -> cause == null || isBug(cause);
-            default -> !(failure instanceof IOException);
+            case IOException _ -> cause instanceof JacksonException && isBug(cause);
+            default -> true;
         };
     }
 
@@ -85,7 +86,6 @@ public final class RequestFailureLog {
         private static boolean hasSafeMessage(Throwable failure) {
             return switch (failure) {
                 case LinkageError _, VirtualMachineError _ -> true;
-                case JacksonException _ -> false;
                 default -> failure instanceof IOException && failure.getCause() == null;
             };
         }

@@ -5,7 +5,7 @@ import java.time.Instant;
 
 /**
  * The source of time and of threads for background work. Production code uses {@link #SYSTEM}, and tests use
- * {@link VirtualClock}. Implementations are thread-safe.
+ * {@code VirtualClock}. Implementations are thread-safe.
  */
 public interface Clock {
     /** The system's clocks. One daemon thread, started on first use, fires all timers. */

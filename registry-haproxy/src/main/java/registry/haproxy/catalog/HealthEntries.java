@@ -1,13 +1,5 @@
 package registry.haproxy.catalog;
 
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.JsonStreamContext;
-import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.core.util.JsonParserDelegate;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectReader;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -22,6 +14,14 @@ import registry.api.NodeService;
 import registry.api.json.Json;
 import registry.common.limit.DecodingMemory;
 import registry.haproxy.config.LogSanitizer;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.TokenStreamContext;
+import tools.jackson.core.util.JsonParserDelegate;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectReader;
 
 /**
  * The entries in the body of a response from {@code /v1/health/service/NAME}.
@@ -79,17 +79,17 @@ record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
             return parseAll(body);
         } catch (ApiException e) {
             throw new IOException(e.text(), e);
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             throw new IOException("response is not valid JSON: " + e.getOriginalMessage(), e);
         }
     }
 
     /** Returns a parser that skips the unused fields of checks, which are most of a response. */
-    private static JsonParser usedFields(byte[] body) throws IOException {
+    private static JsonParser usedFields(byte[] body) {
         return new JsonParserDelegate(Json.mapper().createParser(body)) {
             @Override
-            public @Nullable JsonToken nextToken() throws IOException {
-                while (delegate.nextToken() == JsonToken.FIELD_NAME && isUnused(delegate.getParsingContext())) {
+            public @Nullable JsonToken nextToken() {
+                while (delegate.nextToken() == JsonToken.PROPERTY_NAME && isUnused(delegate.streamReadContext())) {
                     delegate.nextToken();
                     delegate.skipChildren();
                 }
@@ -97,43 +97,43 @@ record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
             }
 
             @Override
-            public @Nullable String nextFieldName() throws IOException {
-                return nextToken() == JsonToken.FIELD_NAME ? currentName() : null;
+            public @Nullable String nextName() {
+                return nextToken() == JsonToken.PROPERTY_NAME ? currentName() : null;
             }
 
             @Override
-            public @Nullable String getText() throws IOException {
-                return isUnusedOutput(delegate) ? "" : delegate.getText();
+            public @Nullable String getString() {
+                return isUnusedOutput(delegate) ? "" : delegate.getString();
             }
 
             @Override
-            public int getTextLength() throws IOException {
-                return isUnusedOutput(delegate) ? 0 : delegate.getTextLength();
+            public int getStringLength() {
+                return isUnusedOutput(delegate) ? 0 : delegate.getStringLength();
             }
         };
     }
 
-    private static boolean isUnused(JsonStreamContext field) {
-        return isInCheck(field) && !USED_CHECK_FIELDS.contains(field.getCurrentName());
+    private static boolean isUnused(TokenStreamContext field) {
+        return isInCheck(field) && !USED_CHECK_FIELDS.contains(field.currentName());
     }
 
-    private static boolean isUnusedOutput(JsonParser parser) throws IOException {
+    private static boolean isUnusedOutput(JsonParser parser) {
         return parser.hasToken(JsonToken.VALUE_STRING)
                 && "Output".equals(parser.currentName())
-                && isInCheck(parser.getParsingContext())
-                && !HealthCheck.marksMissingResult(parser.getText());
+                && isInCheck(parser.streamReadContext())
+                && !HealthCheck.marksMissingResult(parser.getString());
     }
 
-    private static boolean isInCheck(JsonStreamContext field) {
+    private static boolean isInCheck(TokenStreamContext field) {
         return field.getNestingDepth() == CHECK_DEPTH
-                && "Checks".equals(field.getParent().getParent().getCurrentName());
+                && "Checks".equals(field.getParent().getParent().currentName());
     }
 
     private static HealthEntries parseAll(byte[] body) throws IOException {
         Entry[] entries;
         try (JsonParser parser = usedFields(body)) {
-            entries = READER.readValue(parser, Entry[].class);
-        } catch (JsonProcessingException e) {
+            entries = READER.forType(Entry[].class).readValue(parser);
+        } catch (JacksonException e) {
             return parseEach(body);
         }
         return entries == null || Arrays.asList(entries).contains(null)
@@ -157,9 +157,9 @@ record HealthEntries(List<Entry> readable, List<SkippedInstance> malformed) {
                 if (!entry.isNull()) {
                     readable.add(READER.treeToValue(entry, Entry.class));
                 }
-            } catch (JsonProcessingException e) {
-                String name = entry.at("/Node/Node").asText() + "/"
-                        + entry.at("/Service/ID").asText();
+            } catch (JacksonException e) {
+                String name = entry.at("/Node/Node").asString("") + "/"
+                        + entry.at("/Service/ID").asString("");
                 String reason = "malformed registration: " + e.getOriginalMessage();
                 malformed.add(new SkippedInstance(LogSanitizer.of(name), LogSanitizer.of(reason)));
             }

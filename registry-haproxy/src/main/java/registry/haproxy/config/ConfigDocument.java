@@ -1,16 +1,5 @@
 package registry.haproxy.config;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.core.JsonStreamContext;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.exc.MismatchedInputException;
-import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
-import com.fasterxml.jackson.dataformat.yaml.YAMLParser;
-import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -19,7 +8,17 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
-import registry.common.os.DurableFiles;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.StreamReadFeature;
+import tools.jackson.core.TokenStreamContext;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.ObjectMapper;
+import tools.jackson.databind.cfg.MapperBuilder;
+import tools.jackson.databind.exc.MismatchedInputException;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.dataformat.yaml.YAMLMapper;
+import tools.jackson.dataformat.yaml.YAMLParser;
 
 /**
  * A YAML or JSON configuration file and the validation errors found in it, each with its line number. Not thread-safe.
@@ -27,7 +26,7 @@ import registry.common.os.DurableFiles;
 final class ConfigDocument {
     private final Path file;
     private final String text;
-    private final JsonFactory factory;
+    private final ObjectMapper mapper;
     private final List<String> errors = new ArrayList<>();
 
     /** The first line of each value, by path. It is read at the first error. */
@@ -36,34 +35,32 @@ final class ConfigDocument {
     ConfigDocument(Path file, String text) {
         this.file = file;
         this.text = text;
-        this.factory = file.toString().endsWith(".json") ? new JsonFactory() : new YAMLFactory();
-        factory.enable(JsonParser.Feature.STRICT_DUPLICATE_DETECTION);
+        MapperBuilder<?, ?> format =
+                file.toString().endsWith(".json") ? JsonMapper.builder() : YAMLMapper.builder(new Yaml11Factory());
+        this.mapper =
+                format.enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION).build();
     }
 
     JsonNode read() {
-        try (JsonParser in = factory.createParser(text)) {
+        try (JsonParser in = mapper.createParser(text)) {
             while (in.nextToken() != null) {
                 if (in instanceof YAMLParser yaml && yaml.isCurrentAlias()) {
-                    addError(path(in.getParsingContext()), "YAML aliases are not supported");
+                    addError(path(in.streamReadContext()), "YAML aliases are not supported");
                 }
             }
             throwIfInvalid();
-            return new ObjectMapper(factory)
-                    .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
-                    .readTree(text);
+            return mapper.readTree(text);
         } catch (MismatchedInputException e) {
             throw new InvalidConfigException("%s:%d: found a second document; the file must contain only one"
                     .formatted(file, e.getLocation().getLineNr()));
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             String line = e.getLocation() == null ? "" : ":" + e.getLocation().getLineNr();
             throw new InvalidConfigException("%s%s: %s".formatted(file, line, LogSanitizer.of(describe(e), 200)));
-        } catch (IOException e) {
-            throw new InvalidConfigException(file + ": " + DurableFiles.reason(e));
         }
     }
 
     /** Omits the indented lines of a YAML error, which quote the file and can show the token. */
-    private static String describe(JsonProcessingException error) {
+    private static String describe(JacksonException error) {
         return Json.withoutUnquotedWord(Json.message(error))
                 .lines()
                 .filter(line -> !line.isEmpty() && !line.startsWith(" "))
@@ -103,18 +100,18 @@ final class ConfigDocument {
 
     private Map<String, Integer> readLineNumbers() {
         Map<String, Integer> found = new HashMap<>();
-        try (JsonParser in = factory.createParser(text)) {
+        try (JsonParser in = mapper.createParser(text)) {
             while (in.nextToken() != null) {
                 found.putIfAbsent(
-                        path(in.getParsingContext()), in.currentTokenLocation().getLineNr());
+                        path(in.streamReadContext()), in.currentTokenLocation().getLineNr());
             }
-        } catch (IOException e) {
+        } catch (JacksonException e) {
             // Ignore the syntax error, which read() reports. Keep the lines that were found before the error.
         }
         return found;
     }
 
-    private static String path(@Nullable JsonStreamContext context) {
+    private static String path(@Nullable TokenStreamContext context) {
         if (context == null || context.inRoot()) {
             return "";
         }
@@ -122,7 +119,7 @@ final class ConfigDocument {
         if (context.inArray()) {
             return parent + "[" + context.getCurrentIndex() + "]";
         }
-        return context.getCurrentName() == null ? parent : join(parent, context.getCurrentName());
+        return context.currentName() == null ? parent : join(parent, context.currentName());
     }
 
     static String join(String path, String key) {

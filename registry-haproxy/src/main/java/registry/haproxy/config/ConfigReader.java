@@ -1,15 +1,5 @@
 package registry.haproxy.config;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.MapperFeature;
-import com.fasterxml.jackson.databind.PropertyNamingStrategies;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.IntNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
@@ -35,6 +25,16 @@ import registry.haproxy.config.ControllerConfig.Mode;
 import registry.haproxy.config.ControllerConfig.Route;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.ControllerConfig.Subset;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.MapperFeature;
+import tools.jackson.databind.PropertyNamingStrategies;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.IntNode;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.node.StringNode;
 
 /**
  * The parser for the controller's configuration file. {@link ConfigSchema} validates individual values; this class
@@ -97,7 +97,7 @@ public final class ConfigReader {
             new IneffectiveSettings(document, original, config).report();
             document.throwIfInvalid();
             return config;
-        } catch (JsonProcessingException e) {
+        } catch (JacksonException e) {
             throw new InvalidConfigException(file + ": " + e.getOriginalMessage());
         }
     }
@@ -111,15 +111,16 @@ public final class ConfigReader {
      */
     private void deriveDefaults(ObjectNode root, JsonNode original, Path file) {
         var haproxy = (ObjectNode) root.get("haproxy");
-        Path output = Path.of(haproxy.get("config").textValue());
+        Path output = Path.of(haproxy.get("config").stringValue());
         Stream<Path> template =
-                Stream.ofNullable(haproxy.path("template").textValue()).map(Path::of);
+                Stream.ofNullable(haproxy.path("template").stringValue(null)).map(Path::of);
         haproxy.put(
                 "has_private_source",
                 Stream.concat(Stream.of(file), template).anyMatch(source -> SourceFiles.isPrivate(source, output)));
         JsonNode timeouts = original.at("/haproxy/timeout");
         haproxy.withObject("/timeout").put("sets_idle", timeouts.has("client") || timeouts.has("server"));
-        haproxy.putIfAbsent("state_file", TextNode.valueOf(root.get("data_dir").textValue() + "/server-state"));
+        haproxy.putIfAbsent(
+                "state_file", StringNode.valueOf(root.get("data_dir").stringValue() + "/server-state"));
         if (haproxy.has("template")) {
             readTemplate(haproxy);
         } else if (!haproxy.has("files")) {
@@ -143,29 +144,29 @@ public final class ConfigReader {
             service.putIfAbsent("service", service.get("key"));
             var check = (ObjectNode) service.get("check");
             boolean isHttp = Stream.of("path", "method", "host", "expect").anyMatch(check::has);
-            check.putIfAbsent("type", TextNode.valueOf(isHttp ? "http" : "tcp"));
-            check.putIfAbsent("method", TextNode.valueOf("GET"));
+            check.putIfAbsent("type", StringNode.valueOf(isHttp ? "http" : "tcp"));
+            check.putIfAbsent("method", StringNode.valueOf("GET"));
             // If no path is configured, any response other than a server error shows that the instance is alive.
-            check.putIfAbsent("expect", TextNode.valueOf(check.has("path") ? "200-399" : "200-499"));
-            check.putIfAbsent("path", TextNode.valueOf("/"));
+            check.putIfAbsent("expect", StringNode.valueOf(check.has("path") ? "200-399" : "200-499"));
+            check.putIfAbsent("path", StringNode.valueOf("/"));
             if (service.get("single_writer").booleanValue()) {
                 IneffectiveSettings.IMPLIED_BY_SINGLE_WRITER.forEach(service::put);
             }
             service.put("drops_critical", !service.has("on_empty"));
-            service.putIfAbsent("on_empty", TextNode.valueOf("keep"));
+            service.putIfAbsent("on_empty", StringNode.valueOf("keep"));
             JsonNode onEmpty = service.get("on_empty");
             service.put(
                     "on_empty",
                     ON_EMPTY.getOrDefault(
-                            onEmpty.asText(), onEmpty.path("after").asText()));
+                            onEmpty.asString(""), onEmpty.path("after").asString("")));
         }
         Set<String> keys = new HashSet<>();
-        root.get("services").forEach(service -> keys.add(service.get("key").textValue()));
+        root.get("services").forEach(service -> keys.add(service.get("key").stringValue()));
         ArrayNode services = MAPPER.createArrayNode();
         Map<String, String> sections = templateSections(haproxy);
         for (JsonNode service : root.get("services")) {
             ArrayNode expanded = withStandby((ObjectNode) service, keys);
-            String key = service.get("key").textValue();
+            String key = service.get("key").stringValue();
             String section = sections.get(key);
             // A service with a section in the template needs no "mode", but its standby has no such section.
             if (expanded.get(1) instanceof ObjectNode standby
@@ -184,9 +185,9 @@ public final class ConfigReader {
     private static Map<String, String> templateSections(ObjectNode haproxy) {
         JsonNode defaults = haproxy.path("defaults");
         String lines = defaults.isArray()
-                ? defaults.valueStream().map(JsonNode::asText).collect(Collectors.joining("\n"))
-                : defaults.asText();
-        String template = haproxy.at("/template/text").asText();
+                ? defaults.valueStream().map(JsonNode::asString).collect(Collectors.joining("\n"))
+                : defaults.asString("");
+        String template = haproxy.at("/template/text").asString("");
         return ConfigTemplate.settings(template.replaceAll("(?m)^\\h*@defaults\\b", Matcher.quoteReplacement(lines)));
     }
 
@@ -214,13 +215,13 @@ public final class ConfigReader {
      */
     private static ArrayNode withStandby(ObjectNode service, Set<String> keys) {
         ArrayNode expanded = MAPPER.createArrayNode().add(service);
-        String backup = service.path("backup").textValue();
-        String key = service.get("key").textValue();
+        String backup = service.path("backup").stringValue(null);
+        String key = service.get("key").stringValue();
         String standby = key + (PublishRule.isPublished(key) ? ":" : "-") + backup;
         if (backup != null && !keys.contains(backup)) {
             ObjectNode copy = service.deepCopy().put("key", standby).put("datacenter", backup);
             copy.remove(List.of("backup", "bind", "tls", "route", "frontend"));
-            copy.withObject("/check").putIfAbsent("host", TextNode.valueOf(key));
+            copy.withObject("/check").putIfAbsent("host", StringNode.valueOf(key));
             expanded.add(copy);
         }
         service.put("standby", expanded.size() == 1 ? backup : standby);
@@ -240,7 +241,7 @@ public final class ConfigReader {
     }
 
     private void readTemplate(ObjectNode haproxy) {
-        String file = haproxy.get("template").textValue();
+        String file = haproxy.get("template").stringValue();
         try {
             String text = new String(Files.readAllBytes(Path.of(file)), StandardCharsets.UTF_8);
             ConfigTemplate template = ConfigTemplate.of(file, text.replace("\r\n", "\n"));

@@ -1,9 +1,5 @@
 package registry.haproxy.config;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -14,6 +10,10 @@ import registry.api.duration.GoDuration;
 import registry.api.json.Json;
 import registry.common.net.GoUrl;
 import registry.common.os.TextFiles;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.node.StringNode;
 
 /**
  * Validates a configuration file against {@code registry-haproxy.schema.json}. That JSON Schema defines the type and
@@ -69,9 +69,9 @@ public final class ConfigSchema {
             for (int i = 0; i < list.size(); i++) {
                 list.set(i, complete(path + "[" + i + "]", list.get(i), rules.get("items")));
             }
-        } else if (rules.path("format").asText().equals("path")) {
-            return TextNode.valueOf(
-                    directory.resolve(value.textValue()).normalize().toString());
+        } else if (rules.path("format").asString("").equals("path")) {
+            return StringNode.valueOf(
+                    directory.resolve(value.stringValue()).normalize().toString());
         }
         return value;
     }
@@ -82,13 +82,13 @@ public final class ConfigSchema {
             String key = field.getKey();
             String keyPath = ConfigDocument.join(path, key);
             if (rules.has("propertyNames")) {
-                complete(keyPath, TextNode.valueOf(key), rules.get("propertyNames"));
+                complete(keyPath, StringNode.valueOf(key), rules.get("propertyNames"));
                 field.setValue(complete(keyPath, field.getValue(), rules.get("additionalProperties")));
             } else if (known.has(key)) {
                 field.setValue(complete(keyPath, field.getValue(), known.get(key)));
             } else {
                 var names = new TreeSet<String>();
-                known.fieldNames().forEachRemaining(names::add);
+                known.propertyNames().forEach(names::add);
                 source.addError(keyPath, "unknown key; valid keys are " + String.join(", ", names));
             }
         }
@@ -103,9 +103,9 @@ public final class ConfigSchema {
             }
         }
         for (JsonNode key : rules.path("required")) {
-            if (!section.has(key.textValue())) {
-                JsonNode description = rules.at("/properties/" + key.textValue() + "/description");
-                source.addError(ConfigDocument.join(path, key.textValue()), "missing: " + description.asText());
+            if (!section.has(key.stringValue())) {
+                JsonNode description = rules.at("/properties/" + key.stringValue() + "/description");
+                source.addError(ConfigDocument.join(path, key.stringValue()), "missing: " + description.asString(""));
             }
         }
     }
@@ -116,8 +116,8 @@ public final class ConfigSchema {
      */
     private static JsonNode resolve(JsonNode schema, JsonNode value) {
         if (schema.has("$ref")) {
-            ObjectNode rules =
-                    ROOT.at(schema.get("$ref").textValue().substring(1)).deepCopy();
+            ObjectNode rules = (ObjectNode)
+                    ROOT.at(schema.get("$ref").stringValue().substring(1)).deepCopy();
             JsonNode properties = rules.path("properties").deepCopy();
             rules.setAll((ObjectNode) schema);
             if (properties instanceof ObjectNode merged && schema.has("properties")) {
@@ -143,7 +143,7 @@ public final class ConfigSchema {
         if (rules.has("enum")) {
             return rules.get("enum").valueStream().anyMatch(value::equals);
         }
-        return switch (rules.get("type").textValue()) {
+        return switch (rules.get("type").stringValue()) {
             case "object" ->
                 value.isObject() && value.size() >= rules.path("minProperties").asInt();
             case "array" ->
@@ -155,16 +155,16 @@ public final class ConfigSchema {
                         && value.intValue() >= rules.get("minimum").intValue()
                         && value.intValue() <= rules.get("maximum").intValue();
             default ->
-                value.isTextual()
-                        && value.textValue().matches(rules.get("pattern").textValue())
-                        && (!rules.has("minDuration") || isInRange(value.textValue(), rules.get("minDuration")));
+                value.isString()
+                        && value.stringValue().matches(rules.get("pattern").stringValue())
+                        && (!rules.has("minDuration") || isInRange(value.stringValue(), rules.get("minDuration")));
         };
     }
 
     private static boolean isInRange(String text, JsonNode minDuration) {
         try {
             Duration duration = GoDuration.parse(text);
-            return duration.compareTo(GoDuration.parse(minDuration.textValue())) >= 0
+            return duration.compareTo(GoDuration.parse(minDuration.stringValue())) >= 0
                     && duration.compareTo(MAX_DURATION) <= 0;
         } catch (IllegalArgumentException e) {
             return false;
@@ -178,23 +178,23 @@ public final class ConfigSchema {
         if (rules.has("minDuration")) {
             return "%s, from %s to 576h"
                     .formatted(
-                            rules.get("title").textValue(),
-                            rules.get("minDuration").textValue());
+                            rules.get("title").stringValue(),
+                            rules.get("minDuration").stringValue());
         }
         if (rules.has("title")) {
-            return rules.get("title").textValue();
+            return rules.get("title").stringValue();
         }
         return rules.has("enum")
                 ? rules.get("enum")
                         .valueStream()
-                        .map(JsonNode::textValue)
+                        .map(JsonNode::stringValue)
                         .collect(Collectors.joining(", ", "one of ", ""))
                 : "a mapping";
     }
 
     private static String describeValue(String path, JsonNode value) {
         // The whole file is one string if the colon after "token" is missing.
-        if ((path.isEmpty() || path.equals("token")) && (value.isTextual() || value.isNumber())) {
+        if ((path.isEmpty() || path.equals("token")) && (value.isString() || value.isNumber())) {
             return value.isNumber() ? "a number" : "other text";
         }
         return switch (value.getNodeType()) {
@@ -203,7 +203,7 @@ public final class ConfigSchema {
             case NULL, MISSING -> "nothing";
             case STRING ->
                 LogSanitizer.quoted(
-                        path.startsWith("agents") ? GoUrl.withoutPassword(value.textValue()) : value.textValue());
+                        path.startsWith("agents") ? GoUrl.withoutPassword(value.stringValue()) : value.stringValue());
             default -> value.toString();
         };
     }

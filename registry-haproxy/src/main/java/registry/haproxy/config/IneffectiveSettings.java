@@ -1,6 +1,5 @@
 package registry.haproxy.config;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -9,6 +8,7 @@ import org.jspecify.annotations.Nullable;
 import registry.api.AnyDatacenter;
 import registry.haproxy.config.ConfigTemplate.Directive;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Reports settings that are valid on their own but have no effect in combination with others. This class examines the
@@ -47,7 +47,7 @@ final class IneffectiveSettings {
         }
 
         String text(String key) {
-            return values.path(key).asText();
+            return values.path(key).asString("");
         }
 
         /**
@@ -58,7 +58,9 @@ final class IneffectiveSettings {
             JsonNode value = values.path(key);
             return String.join(
                     "\n",
-                    value.isArray() ? value.valueStream().map(JsonNode::asText).toList() : List.of(value.asText()));
+                    value.isArray()
+                            ? value.valueStream().map(JsonNode::asString).toList()
+                            : List.of(value.asString("")));
         }
     }
 
@@ -85,9 +87,9 @@ final class IneffectiveSettings {
         checkVerification(root.child("agents_tls"));
         checkHaproxy(root.child("haproxy"));
         Section frontends = root.child("frontends");
-        frontends.values().fieldNames().forEachRemaining(key -> checkFrontend(frontends.child(key)));
+        frontends.values().propertyNames().forEach(key -> checkFrontend(frontends.child(key)));
         Section services = root.child("services");
-        services.values().fieldNames().forEachRemaining(key -> {
+        services.values().propertyNames().forEach(key -> {
             checkBind(services.child(key));
             checkBackend(services.child(key), key);
         });
@@ -156,7 +158,7 @@ final class IneffectiveSettings {
             lines = templateSections.getOrDefault(key, "");
             checkTemplateSection(service, BackendSection.of(lines));
         } else {
-            String balance = "balance " + service.values().path("balance").asText("roundrobin");
+            String balance = "balance " + service.values().path("balance").asString("roundrobin");
             lines = String.join("\n", root.child("haproxy").lines("defaults"), balance, service.lines("backend"));
             if (hasLine(service.lines("backend"), "balance")) {
                 reject(service, "the \"backend\" setting already contains a balance directive", "balance");

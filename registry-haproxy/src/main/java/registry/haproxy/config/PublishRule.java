@@ -1,8 +1,5 @@
 package registry.haproxy.config;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
@@ -10,6 +7,9 @@ import java.util.Set;
 import registry.common.util.Sha256;
 import registry.haproxy.config.ControllerConfig.Route;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.node.StringNode;
 
 /**
  * A rule that creates a backend and a route for every service that has a tag.
@@ -29,13 +29,13 @@ public record PublishRule(String name, String tag, String frontend, String host,
      * ambiguous.
      */
     static String nameOf(JsonNode rule) {
-        String tag = rule.get("tag").textValue();
-        String host = rule.get("host").textValue().toLowerCase(Locale.ROOT);
-        String route = host + rule.get("path").textValue().replaceFirst("/$", "");
+        String tag = rule.get("tag").stringValue();
+        String host = rule.get("host").stringValue().toLowerCase(Locale.ROOT);
+        String route = host + rule.get("path").stringValue().replaceFirst("/$", "");
         String readableTag = tag.replaceAll("[^\\w.-]", "_");
         String readableRoute =
                 route.replace(PLACEHOLDER, "NAME").replace("*", "ANY").replaceAll("[/~]", "_");
-        String name = rule.get("frontend").textValue() + ":" + readableTag + ":" + readableRoute;
+        String name = rule.get("frontend").stringValue() + ":" + readableTag + ":" + readableRoute;
         return readableTag.equals(tag) && route.matches("[^A-Z_~]*")
                 ? name
                 : name + ".H" + Sha256.hex((tag + " " + route).getBytes(StandardCharsets.UTF_8), 4);
@@ -83,15 +83,15 @@ public record PublishRule(String name, String tag, String frontend, String host,
         String routeHost = route.hosts().getFirst();
         ObjectNode entry = settings.deepCopy().put("key", backend(service)).put("service", service);
         entry.set("route", ConfigReader.MAPPER.valueToTree(route));
-        entry.withObject("/check").putIfAbsent("host", TextNode.valueOf(routeHost.equals("*") ? service : routeHost));
+        entry.withObject("/check").putIfAbsent("host", StringNode.valueOf(routeHost.equals("*") ? service : routeHost));
         JsonNode tags = settings.path("tags");
         entry.putArray("tags")
                 .add(tag)
-                .addAll(tags.isTextual() ? List.of(tags) : tags.valueStream().toList());
+                .addAll(tags.isString() ? List.of(tags) : tags.valueStream().toList());
         // Service lookups ignore case, but ACLs do not. Require an exact match, so that a client
         // with permission to register "Shop" cannot receive the traffic of "shop".
         String nameFilter = "Service.Service == `" + service + "`";
-        String ruleFilter = hasFilter() ? "(" + settings.get("filter").textValue() + ") and " : "";
+        String ruleFilter = hasFilter() ? "(" + settings.get("filter").stringValue() + ") and " : "";
         entry.put("filter", ruleFilter + nameFilter);
         return ConfigReader.services(entry, keys);
     }

@@ -1,14 +1,13 @@
 package registry.haproxy.config;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.os.DurableFiles;
+import tools.jackson.core.JacksonException;
 
 /** Stores records in JSON files, with the same key names and formats as the configuration file. */
 public final class StoredJson {
@@ -19,8 +18,8 @@ public final class StoredJson {
     /** Returns the stored value, or null if the file is missing or unreadable. */
     public static <T> @Nullable T read(Path file, Class<T> type) {
         try {
-            return Files.exists(file) ? ConfigReader.MAPPER.readValue(file.toFile(), type) : null;
-        } catch (IOException e) {
+            return Files.exists(file) ? ConfigReader.MAPPER.readValue(Files.readAllBytes(file), type) : null;
+        } catch (IOException | JacksonException e) {
             log.warn("ignoring unreadable file: path={} error=\"{}\"", file, DurableFiles.reason(e));
             return null;
         }
@@ -40,10 +39,6 @@ public final class StoredJson {
     }
 
     static byte[] bytes(Object value) {
-        try {
-            return ConfigReader.MAPPER.writeValueAsBytes(value);
-        } catch (JsonProcessingException e) {
-            throw new UncheckedIOException(e);
-        }
+        return ConfigReader.MAPPER.writeValueAsBytes(value);
     }
 }

@@ -1,7 +1,5 @@
 package registry.haproxy.reconcile;
 
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.type.TypeReference;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -27,6 +25,9 @@ import registry.common.task.Clock;
 import registry.common.task.QueryCursor;
 import registry.haproxy.catalog.CatalogWatches;
 import registry.haproxy.config.LogSanitizer;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.type.TypeReference;
 
 /** The watch on the catalog's list of services, from which {@link PublishedServices} are derived. */
 public final class ServiceListWatch implements Runnable {
@@ -136,6 +137,8 @@ public final class ServiceListWatch implements Runnable {
                 JsonParser parser = Json.mapper().createParser(response.body())) {
             memory.reserveFor(parser);
             return Json.mapper().readValue(response.body(), new TypeReference<>() {});
+        } catch (JacksonException e) {
+            throw Json.checked(e);
         }
     }
 

@@ -1,8 +1,5 @@
 package registry.haproxy.status;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -25,6 +22,9 @@ import registry.common.client.UrlQuery;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
 import registry.haproxy.config.LogSanitizer;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A background loop that publishes the {@link StatusBoard} report under {@code registry-haproxy/} in the registry's

@@ -107,7 +107,7 @@ class ConfigReaderTest {
                     services: {web: {bind: '/a.sock'}, b: {bind: '//a.sock interface a'}} | is already used by services.web
                     services: {web: {route: {frontend: f, hosts: []}}} | services.web.route.hosts: expected a host like
                     services: {web: {route: {frontend: f, paths: []}}} | services.web.route.paths: expected a path like
-                    services: {web: {bind: ':80'}, web: {bind: ':81'}} | Duplicate field 'web'
+                    services: {web: {bind: ':80'}, web: {bind: ':81'}} | Duplicate Object property "web"
                     services: {web: &a {bind: ':80'}, b: *a}       | YAML aliases are not supported
                     services: {web: {route: {}}}                   | services.web.route.frontend: missing
                     services: {web: {route: {frontend: x}}}        | services.web.route.frontend: "x" is not defined under frontends

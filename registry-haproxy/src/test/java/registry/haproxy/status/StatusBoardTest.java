@@ -5,9 +5,6 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
@@ -56,6 +53,9 @@ import registry.haproxy.runtime.ErrorRateTracker;
 import registry.haproxy.runtime.HaproxyVersion;
 import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.Worker;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 class StatusBoardTest {
     private static final EditVerdict VERDICT = new EditVerdict(1, 0, null, false, null);
@@ -118,7 +118,8 @@ class StatusBoardTest {
         sampleCounters(5, "web,BACKEND,1000,1000,%d,%d".formatted(failures, 1000 - failures));
 
         assertThat(web().path("failedPercent").asInt()).isEqualTo(percent);
-        assertThat(web().path("failingSince").textValue()).isEqualTo(percent > 0 ? "1970-01-01T00:00:04.000Z" : null);
+        assertThat(web().path("failingSince").stringValue(null))
+                .isEqualTo(percent > 0 ? "1970-01-01T00:00:04.000Z" : null);
     }
 
     @ParameterizedTest
@@ -194,7 +195,7 @@ class StatusBoardTest {
         report(config(1), 2, List.of(slot(1, server, 0, 2, 6)));
         sampleCounters(1 + idleSeconds, "web,BACKEND,20,20,20");
 
-        assertThat(web().path("failureImpact").asText()).isEqualTo(impact);
+        assertThat(web().path("failureImpact").asString()).isEqualTo(impact);
         assertThat(web().path("succeeding").asBoolean()).isEqualTo(succeeding);
     }
 
@@ -210,7 +211,7 @@ class StatusBoardTest {
         sampleCounters(60, "web,BACKEND,0,0,0");
 
         JsonNode web = report(config(1), 1, slots).at("/services/0");
-        assertThat(web.path("failureImpact").asText()).isEqualTo("outage");
+        assertThat(web.path("failureImpact").asString()).isEqualTo("outage");
     }
 
     @Test
@@ -258,7 +259,7 @@ class StatusBoardTest {
             boolean isDown = restarts && second == 25;
             fullReport(config, 1, List.of(slot(1, 1, 0, isDown ? 0 : 2, 6)));
         }
-        assertThat(web().path("failureImpact").asText()).isEqualTo(impact);
+        assertThat(web().path("failureImpact").asString()).isEqualTo(impact);
     }
 
     @Test
@@ -267,7 +268,7 @@ class StatusBoardTest {
             String reply = "# pxname,svname,stot,econ\nweb,BACKEND,%d,%d".formatted((second + 3) / 6, second / 6);
             errorRates.sample(_ -> reply, SECONDS.toNanos(second), Instant.EPOCH);
         }
-        assertThat(web().path("failureImpact").asText()).isEqualTo("outage");
+        assertThat(web().path("failureImpact").asString()).isEqualTo("outage");
     }
 
     private JsonNode web() {
@@ -304,11 +305,11 @@ class StatusBoardTest {
                         {"key":"web","service":"web","datacenter":null,"instances":4,"up":1,"down":1,"drained":1,"skipped":1,"stale":false,\
                         """.strip());
         assertThat(web.path("differences"))
-                .extracting(difference -> difference.path("server").asText()
+                .extracting(difference -> difference.path("server").asString()
                         + " "
-                        + difference.path("state").asText())
+                        + difference.path("state").asString())
                 .containsExactly("n2/web down", "n4/web missing", "srv5 extra", "n0/web skipped");
-        assertThat(web.path("differences").path(0).path("reason").asText()).isEqualTo("connection failed");
+        assertThat(web.path("differences").path(0).path("reason").asString()).isEqualTo("connection failed");
     }
 
     @Test

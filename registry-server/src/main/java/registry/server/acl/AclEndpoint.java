@@ -1,7 +1,5 @@
 package registry.server.acl;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -47,6 +45,8 @@ import registry.server.rpc.TokenResolver;
 import registry.server.state.Keys;
 import registry.server.state.State;
 import registry.server.state.TableDef;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The {@code /v1/acl} endpoints for tokens, policies and roles, modeled on Consul 1.9.8.
@@ -263,7 +263,7 @@ public record AclEndpoint(
                 log.warn("failed to delete bootstrap reset file: error=\"{}\"", DurableFiles.explain(e));
             }
         }
-        return ApiResponse.json(request, token.put("ID", token.path("SecretID").asText()));
+        return ApiResponse.json(request, token.put("ID", token.path("SecretID").asString("")));
     }
 
     private boolean isInitialManagementPending(State state) {

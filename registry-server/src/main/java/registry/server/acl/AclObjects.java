@@ -1,8 +1,5 @@
 package registry.server.acl;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -23,6 +20,9 @@ import registry.server.state.Keys;
 import registry.server.state.StateView;
 import registry.server.state.TableDef;
 import registry.server.state.Tx;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Helpers for the fields that tokens, policies and roles share: a content hash, Raft indexes, and links to policies and
@@ -189,7 +189,7 @@ public final class AclObjects {
         for (Kind<?> kind : KINDS) {
             ArrayNode links = json.arrayNode();
             for (JsonNode link : json.path(kind.linksField())) {
-                String id = link.path("ID").asText();
+                String id = link.path("ID").asString("");
                 String name = kind.name(state, id);
                 if (name != null) {
                     links.addObject().put("ID", id).put("Name", name);

@@ -3,8 +3,6 @@ package registry.server.authmethod;
 import static registry.server.authmethod.AuthMethodTables.METHODS;
 import static registry.server.authmethod.AuthMethodTables.RULES;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.Collection;
 import java.util.List;
 import java.util.UUID;
@@ -28,6 +26,8 @@ import registry.server.rpc.ReadPlan;
 import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
 import registry.server.state.TableDef;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The endpoints for auth methods, binding rules, login and logout. As in Consul, auth methods and binding rules belong
@@ -186,7 +186,7 @@ final class AuthMethodEndpoint {
                 AuthMethodValidator.requireSupportedType(type);
             }
             JsonNode config = body.optional("Config", JsonNode.class);
-            if (config != null && !config.path("OIDCDiscoveryURL").asText("").isEmpty()) {
+            if (config != null && !config.path("OIDCDiscoveryURL").asString("").isEmpty()) {
                 throw ApiException.rejected(
                         "Invalid Auth Method: OIDCDiscoveryURL is not supported; set JWKSURL to the provider's jwks_uri, and BoundIssuer to its issuer");
             }

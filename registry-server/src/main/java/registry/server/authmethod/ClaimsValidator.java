@@ -1,11 +1,11 @@
 package registry.server.authmethod;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The validator for the issuer, audience and validity period of a JWT (RFC 7519, section 4.1). As in Consul, if the JWT
@@ -23,7 +23,7 @@ final class ClaimsValidator {
      */
     static void validate(JwtConfig config, JsonNode claims, Instant now) {
         if (!config.boundIssuer().isEmpty()
-                && !config.boundIssuer().equals(claims.path("iss").textValue())) {
+                && !config.boundIssuer().equals(claims.path("iss").stringValue(null))) {
             throw Denials.of("the JWT's issuer (iss) does not match BoundIssuer");
         }
         validateAudience(config.boundAudiences(), claims.path("aud"));
@@ -40,7 +40,7 @@ final class ClaimsValidator {
                 .filter(audience -> !audience.isMissingNode())
                 .toList();
         boolean matches =
-                audiences.stream().anyMatch(audience -> audience.isTextual() && bound.contains(audience.textValue()));
+                audiences.stream().anyMatch(audience -> audience.isString() && bound.contains(audience.stringValue()));
         if (!matches && !(bound.isEmpty() && audiences.isEmpty())) {
             throw Denials.of("the JWT's audience (aud) does not match BoundAudiences");
         }
@@ -75,10 +75,11 @@ final class ClaimsValidator {
     /** Returns a date in seconds since the epoch, or 0 if the claim is missing or null. */
     private static double date(JsonNode claims, String name) {
         JsonNode date = claims.path(name);
-        if (claims.hasNonNull(name) && !(date.isNumber() && Double.isFinite(date.doubleValue()))) {
+        if (claims.hasNonNull(name)
+                && !(date.isNumber() && Double.isFinite(date.numberValue().doubleValue()))) {
             throw Denials.of("the JWT's claim " + name + " is not a number");
         }
-        return date.doubleValue();
+        return date.doubleValue(0);
     }
 
     private static double seconds(@Nullable Duration configured, Duration fallback) {

@@ -1,11 +1,11 @@
 package registry.server.authmethod;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The mapped claims of a verified JWT, against which the selectors of binding rules are evaluated. Claims that are
@@ -52,9 +52,9 @@ record Identity(
     }
 
     private static String scalar(String claim, JsonNode value) {
-        if (value.isContainerNode() || value.isNull()) {
+        if (value.isContainer() || value.isNull()) {
             throw Denials.of("claim \"" + claim + "\" is not a string, number or boolean");
         }
-        return value.isFloatingPointNumber() ? Long.toString(value.longValue()) : value.asText();
+        return value.isFloatingPointNumber() ? Long.toString(value.numberValue().longValue()) : value.asString("");
     }
 }

@@ -1,6 +1,5 @@
 package registry.server.authmethod;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.nimbusds.jose.JOSEException;
 import com.nimbusds.jose.JWSObject;
 import com.nimbusds.jose.crypto.factories.DefaultJWSVerifierFactory;
@@ -15,6 +14,7 @@ import registry.api.ApiException;
 import registry.api.json.Json;
 import registry.common.task.Clock;
 import registry.common.util.Sha256;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Verifies JWTs for one configuration of an auth method. Thread-safe.

@@ -1,6 +1,5 @@
 package registry.server.identity;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -11,6 +10,8 @@ import registry.api.json.Json;
 import registry.common.net.IpAddresses;
 import registry.common.os.DurableFiles;
 import registry.server.config.ServerConfig;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
 
 /**
  * Outage recovery for a cluster that has permanently lost its quorum. As in Consul, an operator creates
@@ -39,7 +40,7 @@ final class PeersFile {
             return;
         }
         String address = IpAddresses.withPort(config.address(), config.rpcPort());
-        if (!listsOnly(address, config.nodeId(), Json.mapper().readTree(file.toFile()))) {
+        if (!listsOnly(address, config.nodeId(), read(file))) {
             throw new IOException(("%s must list only this server, as [{\"id\": \"%s\", \"address\": "
                             + "\"%s\"}]. Keep the other servers stopped until this one has "
                             + "recovered. Then move their whole data directories aside, and start them with empty "
@@ -84,6 +85,14 @@ final class PeersFile {
                 renamed);
     }
 
+    private static JsonNode read(Path file) throws IOException {
+        try {
+            return Json.mapper().readTree(Files.readAllBytes(file));
+        } catch (JacksonException e) {
+            throw new IOException("failed to parse %s: %s".formatted(file, Json.describe(e)), e);
+        }
+    }
+
     /**
      * Returns whether the file lists only this server. Accepts both Consul formats: address strings (Raft protocol 2
      * and earlier) and objects (Raft protocol 3).
@@ -93,14 +102,14 @@ final class PeersFile {
             return false;
         }
         JsonNode peer = peers.get(0);
-        return peer.isTextual()
-                ? peer.textValue().equals(address)
+        return peer.isString()
+                ? peer.stringValue().equals(address)
                 : hasField(peer, "id", nodeId) || hasField(peer, "address", address);
     }
 
     private static boolean hasField(JsonNode peer, String name, String value) {
         return peer.propertyStream()
                 .anyMatch(field -> field.getKey().equalsIgnoreCase(name)
-                        && field.getValue().asText().equalsIgnoreCase(value));
+                        && field.getValue().asString("").equalsIgnoreCase(value));
     }
 }

@@ -1,6 +1,5 @@
 package registry.server.operator;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -32,6 +31,7 @@ import registry.server.raft.Consensus;
 import registry.server.rpc.Proposer;
 import registry.server.rpc.ServerRoute;
 import registry.server.state.State;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The {@code /v1/operator} endpoints for Raft peers, Autopilot and usage. The endpoints that exist in Consul 1.9.8 are

@@ -1,13 +1,5 @@
 package registry.server.preparedquery;
 
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.filter.FilteringParserDelegate;
-import com.fasterxml.jackson.core.filter.JsonPointerBasedFilter;
-import com.fasterxml.jackson.core.filter.TokenFilter;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -26,6 +18,12 @@ import registry.common.limit.LogRateLimiter;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.filter.FilteringParserDelegate;
+import tools.jackson.core.filter.JsonPointerBasedFilter;
+import tools.jackson.core.filter.TokenFilter;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * A server client that executes a prepared query in other datacenters, one at a time, when the local datacenter has no
@@ -67,8 +65,6 @@ public record QueryFailover(
                 TokenFilter.Inclusion.ONLY_INCLUDE_ALL,
                 false)) {
             return firstInstance.nextToken() != null;
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
         }
     }
 

@@ -1,9 +1,5 @@
 package registry.server.preparedquery;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import com.google.re2j.Matcher;
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
@@ -18,6 +14,10 @@ import registry.api.PreparedQuery.ServiceQuery;
 import registry.api.json.Json;
 import registry.common.filter.BoundedRegex;
 import registry.server.state.Deterministic;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.node.StringNode;
 
 /**
  * A compiled prepared query template. Rendering fills in the template's variables from the query name in the request.
@@ -74,8 +74,8 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
                 name, prefix, name.substring(Math.min(prefix.length(), name.length())), groups(name));
         JsonNode filled = walk("", json(query), (path, text) -> values.interpolate(text));
         if (query.template().removeEmptyTags()) {
-            for (var tags = filled.path("Tags").elements(); tags.hasNext(); ) {
-                if (tags.next().textValue().isEmpty()) {
+            for (var tags = filled.path("Tags").iterator(); tags.hasNext(); ) {
+                if (tags.next().stringValue().isEmpty()) {
                     tags.remove();
                 }
             }
@@ -103,8 +103,8 @@ record QueryTemplate(PreparedQuery query, @Nullable Pattern regex) {
                     list.set(i, walk(path + "[" + i + "]", list.get(i), visitor));
                 }
             }
-            case TextNode text -> {
-                return TextNode.valueOf(visitor.apply(path, text.textValue()));
+            case StringNode text -> {
+                return StringNode.valueOf(visitor.apply(path, text.stringValue()));
             }
             default -> {}
         }

@@ -1,6 +1,5 @@
 package registry.server.rpc;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.lang.reflect.Method;
 import java.lang.reflect.RecordComponent;
 import java.util.Collection;
@@ -15,6 +14,7 @@ import registry.api.KvWrite;
 import registry.api.Txn;
 import registry.api.json.ConsulNamingStrategy;
 import registry.rpc.RequestLimits;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The size limits on the data that a request stores. The check visits every field of a record by reflection, so it
@@ -164,9 +164,9 @@ public final class FieldLimits {
         if (depth > MAX_JSON_DEPTH) {
             throw ApiException.badRequest("Invalid %s: nested more than %d levels deep", field.name(), MAX_JSON_DEPTH);
         }
-        check(field, json.textValue());
+        check(field, json.stringValue(null));
         checkCount(field, json.size());
-        json.fieldNames().forEachRemaining(key -> checkKey(field, key));
+        json.propertyNames().forEach(key -> checkKey(field, key));
         json.forEach(child -> checkJson(field, child, depth + 1));
     }
 

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,6 +43,7 @@ import registry.common.acl.Resource;
 import registry.common.identity.MembershipView;
 import registry.server.TestServer;
 import registry.server.config.AclConfig;
+import tools.jackson.databind.JsonNode;
 
 final class AclEndpointTest {
     private static final String ROOT = "root";
@@ -123,11 +123,11 @@ final class AclEndpointTest {
     }
 
     private static String secret(JsonNode token) {
-        return token.path("SecretID").asText();
+        return token.path("SecretID").asString();
     }
 
     private static String accessor(JsonNode token) {
-        return token.path("AccessorID").asText();
+        return token.path("AccessorID").asString();
     }
 
     private static void assertRejected(String text, ThrowingCallable call) {
@@ -185,8 +185,8 @@ final class AclEndpointTest {
         JsonNode token = create(
                 new AclToken("", "", "", List.of(new Link("", "ops")), policies("app"), false, "", "", "", "", 0, 0));
 
-        assertThat(token.at("/Policies/0/Name").asText()).isEqualTo("app");
-        assertThat(token.at("/Roles/0/Name").asText()).isEqualTo("ops");
+        assertThat(token.at("/Policies/0/Name").asString()).isEqualTo("app");
+        assertThat(token.at("/Roles/0/Name").asString()).isEqualTo("ops");
         CompiledPolicy rules = rules(token);
         assertThat(rules.allows(Permission.read(Resource.KEY, "app/x"))).isTrue();
         assertThat(rules.allows(Permission.write(Resource.KEY, "app/x"))).isFalse();
@@ -202,15 +202,15 @@ final class AclEndpointTest {
 
         JsonNode expanded = json(test.text("GET /v1/acl/token/self", "", "token=" + secret(token), "expanded"));
 
-        assertThat(expanded.path("AgentACLDefaultPolicy").asText()).isEqualTo("deny");
-        assertThat(expanded.at("/ExpandedPolicies/0/Name").asText()).isEqualTo("service identity web");
-        assertThat(expanded.at("/ExpandedPolicies/0/Rules").asText())
+        assertThat(expanded.path("AgentACLDefaultPolicy").asString()).isEqualTo("deny");
+        assertThat(expanded.at("/ExpandedPolicies/0/Name").asString()).isEqualTo("service identity web");
+        assertThat(expanded.at("/ExpandedPolicies/0/Rules").asString())
                 .startsWith("service \"web\" { policy = \"write\" }\n");
     }
 
     @Test
     void queryForExpandedTokenReturnsAfterItsPolicyHasChanged() {
-        String id = policy("app", READ_APP).path("ID").asText();
+        String id = policy("app", READ_APP).path("ID").asString();
         String accessor = accessor(create(token("", policies("app"))));
         String route = "GET /v1/acl/token/";
         long index = test.index(route, accessor, "token=root", "expanded");
@@ -223,12 +223,12 @@ final class AclEndpointTest {
 
     @Test
     void tokenLinksReflectPolicyRenameAndDeletion() {
-        String id = policy("app", READ_APP).path("ID").asText();
+        String id = policy("app", READ_APP).path("ID").asString();
         JsonNode token = create(token("", policies("app")));
         var name = "/Policies/0/Name";
 
         policy(id, "renamed", READ_APP);
-        assertThat(read(token).at(name).asText()).isEqualTo("renamed");
+        assertThat(read(token).at(name).asString()).isEqualTo("renamed");
 
         delete("policy", id);
         assertThat(read(token).has("Policies")).isFalse();
@@ -248,7 +248,7 @@ final class AclEndpointTest {
         JsonNode after = update(before, changed);
 
         assertThat(secret(after)).isEqualTo(secret(before));
-        assertThat(after.path("Description").asText()).isEqualTo("two");
+        assertThat(after.path("Description").asString()).isEqualTo("two");
         assertThat(after.has("Policies")).isFalse();
         assertThat(after.path("Hash")).isNotEqualTo(before.path("Hash"));
         assertThat(after.path("CreateIndex")).isEqualTo(before.path("CreateIndex"));
@@ -259,19 +259,19 @@ final class AclEndpointTest {
         policy("app", READ_APP);
         JsonNode deleted = policy("deleted", READ_APP);
         JsonNode source = create(token("one", policies("app", "deleted")));
-        delete("policy", deleted.path("ID").asText());
+        delete("policy", deleted.path("ID").asString());
 
         JsonNode clone = write("PUT /v1/acl/token/*/clone", accessor(source), Map.of());
 
-        assertThat(clone.path("Policies").findValuesAsText("Name")).containsExactly("app");
-        assertThat(clone.path("Description").asText()).isEqualTo("one");
+        assertThat(clone.path("Policies").findValuesAsString("Name")).containsExactly("app");
+        assertThat(clone.path("Description").asString()).isEqualTo("one");
         assertThat(secret(clone)).isNotEqualTo(secret(source));
     }
 
     @Test
     void expiredTokenIsUnknownAndThenRemoved() {
         JsonNode token = createWithTtl("1m");
-        assertThat(token.path("ExpirationTime").asText()).isNotEmpty();
+        assertThat(token.path("ExpirationTime").asString()).isNotEmpty();
         assertThat(rules(token)).isNotNull();
 
         test.nanos.addAndGet(Duration.ofMinutes(1).toNanos());
@@ -291,8 +291,8 @@ final class AclEndpointTest {
         JsonNode token = create(requested);
         JsonNode updated = update(token, requested);
 
-        assertThat(token.path("ExpirationTime").asText()).isEqualTo(time);
-        assertThat(updated.path("ExpirationTime").asText()).isEqualTo(time);
+        assertThat(token.path("ExpirationTime").asString()).isEqualTo(time);
+        assertThat(updated.path("ExpirationTime").asString()).isEqualTo(time);
         assertThat(token.path("CreateIndex").asLong()).isLessThan(90_000);
         assertThat(updated.path("CreateIndex")).isEqualTo(token.path("CreateIndex"));
     }
@@ -303,7 +303,7 @@ final class AclEndpointTest {
         Function<String, String> linked =
                 name -> write("PUT /v1/acl/token", "", Map.of(links, List.of(Map.of("Name", name))))
                         .at("/" + links + "/0/Name")
-                        .asText();
+                        .asString();
         Function<String, String> read = name -> test.text("GET /v1/acl/" + kind + "/name/", name, "token=root");
         write("PUT /v1/acl/" + kind, "", Map.of("Name", "Ops"));
 
@@ -321,16 +321,16 @@ final class AclEndpointTest {
 
     @Test
     void linksReadsAndUpdatesIgnoreCase() {
-        String id = policy("App", READ_APP).path("ID").asText().toUpperCase(Locale.ROOT);
+        String id = policy("App", READ_APP).path("ID").asString().toUpperCase(Locale.ROOT);
 
-        assertThat(role("r", policies("app")).at("/Policies/0/Name").asText()).isEqualTo("App");
+        assertThat(role("r", policies("app")).at("/Policies/0/Name").asString()).isEqualTo("App");
         JsonNode token =
                 create(token("linked", new AclGrants(List.of(new Link(id, "")), List.of(), List.of(), List.of())));
         assertThat(descriptions("policy=" + id)).containsExactly("linked");
         assertThat(test.text("GET /v1/acl/policy/", id, "token=root")).contains("App");
         assertThat(update(token, token("", policies("APP")))
                         .at("/Policies/0/Name")
-                        .asText())
+                        .asString())
                 .isEqualTo("App");
     }
 
@@ -346,8 +346,8 @@ final class AclEndpointTest {
     @ParameterizedTest
     @ValueSource(strings = {"policy", "role", "token", "no policy", "no role", "no token"})
     void agentIsNotifiedOnlyOfChangesThatAffectItsToken(String change) {
-        String policy = policy("app", READ_APP).path("ID").asText();
-        String role = role("app", policies("app")).path("ID").asText();
+        String policy = policy("app", READ_APP).path("ID").asString();
+        String role = role("app", policies("app")).path("ID").asString();
         JsonNode token = write("PUT /v1/acl/token", "", Map.of("Roles", List.of(Map.of("ID", role))));
         String route = AclEndpoint.GRANT.name();
         String caller = "token=" + secret(token);
@@ -416,10 +416,10 @@ final class AclEndpointTest {
         create(token("with policy", policies("p")));
         var service = List.of(new AclGrants.ServiceIdentity("web", List.of()));
         create(token("with service", new AclGrants(List.of(), service, List.of(), List.of())));
-        var link = List.of(new Link(role.path("ID").asText(), ""));
+        var link = List.of(new Link(role.path("ID").asString(), ""));
         create(new AclToken("", "", "with role", link, AclGrants.NONE, false, "", "", "", "", 0, 0));
 
-        assertThat(descriptions("policy=" + policy.path("ID").asText())).containsExactly("with policy");
+        assertThat(descriptions("policy=" + policy.path("ID").asString())).containsExactly("with policy");
         assertThat(descriptions("role=" + link.getFirst().id())).containsExactly("with role");
         assertThat(descriptions("servicename=web")).containsExactly("with service");
         assertThat(descriptions("servicename=w")).isEmpty();
@@ -446,7 +446,7 @@ final class AclEndpointTest {
 
         JsonNode created = write("PUT " + path, "", body);
 
-        String id = created.path(idField).asText();
+        String id = created.path(idField).asString();
         assertThat(List.of(
                         created.toString(),
                         write("PUT " + path + "/", id, body).toString(),
@@ -462,7 +462,7 @@ final class AclEndpointTest {
         String route = "POST /v1/acl/templated-policy/preview/";
         assertThat(write(route, "builtin/node", Map.of("Name", "n7"))
                         .path("Rules")
-                        .asText())
+                        .asString())
                 .contains("node \"n7\"");
         assertThatThrownBy(() -> write(route, "builtin/node", Map.of("Name", "a\" {")))
                 .hasMessageContaining("invalid name");
@@ -508,7 +508,7 @@ final class AclEndpointTest {
     private List<String> descriptions(String... parameters) {
         String[] all =
                 Stream.concat(Stream.of("token=root"), Stream.of(parameters)).toArray(String[]::new);
-        return json(test.text("GET /v1/acl/tokens", "", all)).findValuesAsText("Description");
+        return json(test.text("GET /v1/acl/tokens", "", all)).findValuesAsString("Description");
     }
 
     @Test
@@ -545,7 +545,7 @@ final class AclEndpointTest {
     void authorizeEndpointRequiresLeader() {
         var checks = List.of(Map.of("Resource", "key", "Access", "read", "Segment", "a"));
         String route = "POST /v1/internal/acl/authorize";
-        assertThat(write(route, "", checks).findValuesAsText("Allow")).containsExactly("true");
+        assertThat(write(route, "", checks).findValuesAsString("Allow")).containsExactly("true");
         test.consensus.depose();
         assertRejected("No cluster leader", () -> write(route, "", checks));
     }
@@ -561,7 +561,7 @@ final class AclEndpointTest {
                 test.text("GET /v1/acl/tokens", "", reader))) {
             assertThat(response)
                     .contains("target")
-                    .doesNotContain(secret(target), target.path("Hash").asText());
+                    .doesNotContain(secret(target), target.path("Hash").asString());
         }
     }
 }

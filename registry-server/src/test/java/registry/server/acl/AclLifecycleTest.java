@@ -6,8 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -31,6 +29,8 @@ import registry.server.TestServer;
 import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
 import registry.server.state.State;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.StringNode;
 
 /**
  * Tests where and for how long a token's permissions apply. The token has a role, whose policy allows reading keys. In
@@ -64,17 +64,17 @@ class AclLifecycleTest {
         ids.put("$rules", "key_prefix \\\"\\\" { policy = \\\"read\\\" }");
         ids.put(
                 "$policy",
-                send("PUT policy", "{'Name':'p','Rules':'$rules'}").path("ID").asText());
+                send("PUT policy", "{'Name':'p','Rules':'$rules'}").path("ID").asString());
         ids.put(
                 "$role",
                 send("PUT role", "{'Name':'r','Policies':[{'Name':'p'}]}")
                         .path("ID")
-                        .asText());
+                        .asString());
         ids.put("$POLICY", ids.get("$policy").toUpperCase(Locale.ROOT));
         ids.put("$ROLE", ids.get("$role").toUpperCase(Locale.ROOT));
         JsonNode token = send("PUT token", "{'Roles':[{'Name':'r'}]}");
-        ids.put("$token", token.path("AccessorID").asText());
-        secret = token.path("SecretID").asText();
+        ids.put("$token", token.path("AccessorID").asString());
+        secret = token.path("SecretID").asString();
     }
 
     @ParameterizedTest
@@ -206,11 +206,11 @@ class AclLifecycleTest {
     void managementPolicyCanBeRenamedButNotLimitedToADatacenter() {
         String rules =
                 test.state().get(AclTables.POLICIES, AclTables.MANAGEMENT).rules();
-        String body = "{'Name':'admin','Rules':" + TextNode.valueOf(rules) + ",'Datacenters':[%s]}";
+        String body = "{'Name':'admin','Rules':" + StringNode.valueOf(rules) + ",'Datacenters':[%s]}";
 
         assertThat(send("PUT policy/$management", body.formatted(""))
                         .path("Name")
-                        .asText())
+                        .asString())
                 .isEqualTo("admin");
         assertThatThrownBy(() -> send("PUT policy/$management", body.formatted("'dc2'")))
                 .hasMessageContaining("Changing the Datacenters");
@@ -235,11 +235,11 @@ class AclLifecycleTest {
         String body = "{'ExpirationTime':'%s'}";
         String stored = second + ".120Z";
         String update = "PUT token/"
-                + send("PUT token", body.formatted(stored)).path("AccessorID").asText();
+                + send("PUT token", body.formatted(stored)).path("AccessorID").asString();
 
         JsonNode updated = send(update, body.formatted(format.replace("%s", second)));
 
-        assertThat(updated.path("ExpirationTime").asText()).isEqualTo(stored);
+        assertThat(updated.path("ExpirationTime").asString()).isEqualTo(stored);
         assertThatThrownBy(() -> send(update, body.formatted(second + ".121Z")))
                 .hasMessageContaining("Cannot change expiration time");
     }
@@ -267,8 +267,8 @@ class AclLifecycleTest {
         JsonNode templates = send("GET templated-policies", "{}");
 
         assertThat(templates.has("builtin/dns")).isTrue();
-        assertThat(templates.at("/builtin~1service/Schema").asText()).endsWith("[\"name\"]}");
-        assertThat(templates.at("/builtin~1registry-haproxy/Schema").asText()).endsWith("[]}");
+        assertThat(templates.at("/builtin~1service/Schema").asString()).endsWith("[\"name\"]}");
+        assertThat(templates.at("/builtin~1registry-haproxy/Schema").asString()).endsWith("[]}");
     }
 
     @ParameterizedTest
@@ -300,7 +300,7 @@ class AclLifecycleTest {
     @Test
     void tokenExpiresExactlyAtItsDeadlineEvenAfterAnUpdate() {
         JsonNode token = send("PUT token", "{'ExpirationTTL':'1m'}");
-        String id = token.path("AccessorID").asText();
+        String id = token.path("AccessorID").asString();
         send("PUT token/" + id, "{'Description':'updated'}");
         State before = test.state();
         long deadline = before.time() + 60_000;
@@ -310,7 +310,8 @@ class AclLifecycleTest {
         assertThat(AclTables.expiredTokenIds(before, deadline)).containsExactly(id);
 
         State expired = Fsm.after(before, before.index() + 1, deadline, _ -> true);
-        assertThat(AclTables.bySecret(expired, token.path("SecretID").asText())).isNull();
+        assertThat(AclTables.bySecret(expired, token.path("SecretID").asString()))
+                .isNull();
         assertThat(AclTables.tokens(expired)).hasSize(AclTables.tokens(before).size() - 1);
     }
 

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.ByteArrayInputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,6 +47,7 @@ import registry.server.state.Op;
 import registry.server.state.State;
 import registry.server.state.StateStore;
 import registry.server.state.StateWatches;
+import tools.jackson.databind.JsonNode;
 
 /** Tests ACL replication from a primary to a secondary datacenter. */
 final class AclReplicatorTest {
@@ -142,7 +142,7 @@ final class AclReplicatorTest {
         var policy = Map.of("Name", name, "Rules", rules);
         return write(target, secret, "PUT /v1/acl/policy", "", policy)
                 .path("ID")
-                .asText();
+                .asString();
     }
 
     private static JsonNode createToken(TestServer target, String secret, String policy, boolean local) {
@@ -152,7 +152,7 @@ final class AclReplicatorTest {
     }
 
     private static void deleteToken(TestServer target, JsonNode token) {
-        write(target, ROOT, "DELETE /v1/acl/token/", token.path("AccessorID").asText(), "");
+        write(target, ROOT, "DELETE /v1/acl/token/", token.path("AccessorID").asString(), "");
     }
 
     /** Returns whether the secondary datacenter allows the token to read a key. */
@@ -179,14 +179,14 @@ final class AclReplicatorTest {
         JsonNode old = createToken(primary, ROOT, "app", false);
         JsonNode local = createToken(primary, ROOT, "app", true);
         startReplication();
-        await().until(() -> mayRead(old.path("SecretID").asText()));
-        assertThat(mayRead(local.path("SecretID").asText())).isFalse();
+        await().until(() -> mayRead(old.path("SecretID").asString()));
+        assertThat(mayRead(local.path("SecretID").asString())).isFalse();
 
         // A token that is created through the secondary is usable there immediately.
         JsonNode created = createToken(secondary, ROOT, "app", false);
-        assertThat(mayRead(created.path("SecretID").asText())).isTrue();
+        assertThat(mayRead(created.path("SecretID").asString())).isTrue();
         deleteToken(primary, created);
-        await().until(() -> !mayRead(created.path("SecretID").asText()));
+        await().until(() -> !mayRead(created.path("SecretID").asString()));
         for (String token : List.of("", ROOT, "unknown")) {
             assertThatThrownBy(() -> secondary.as(token).write("PUT /v1/acl/bootstrap", "", Map.of()))
                     .hasMessage("ACLs must be bootstrapped in the primary datacenter dc0");
@@ -201,7 +201,7 @@ final class AclReplicatorTest {
 
         for (boolean local : List.of(true, false)) {
             JsonNode token = createToken(secondary, ROOT, "app", local);
-            String secret = token.path("SecretID").asText();
+            String secret = token.path("SecretID").asString();
             assertThatThrownBy(() -> write(secondary, ROOT, "DELETE /v1/acl/token/", secret, ""))
                     .hasMessageContaining("specify its AccessorID");
             deleteToken(secondary, token);
@@ -224,7 +224,7 @@ final class AclReplicatorTest {
         assertThat(denial).contains("no longer allowed");
 
         Files.writeString(dataDir.resolve("acl-bootstrap-reset"), denial.replaceAll("\\D", ""));
-        assertThat(mayRead(bootstrap.get().path("SecretID").asText())).isTrue();
+        assertThat(mayRead(bootstrap.get().path("SecretID").asString())).isTrue();
     }
 
     /**
@@ -238,7 +238,7 @@ final class AclReplicatorTest {
         await().untilAsserted(() -> {
             JsonNode token = createToken(primary, ROOT, "app", false);
             long createdNanos = System.nanoTime();
-            String secret = token.path("SecretID").asText();
+            String secret = token.path("SecretID").asString();
             await().until(() -> mayRead(secret));
             deleteToken(primary, token);
             await().until(() -> !mayRead(secret));
@@ -261,7 +261,7 @@ final class AclReplicatorTest {
         secondary.server.startAclReplication(new PrimaryDatacenter("dc0", link, replicationToken::get));
         String id = createPolicy(primary, ROOT, "app", RULES);
         JsonNode token = createToken(primary, ROOT, "app", false);
-        await().until(() -> mayRead(token.path("SecretID").asText()));
+        await().until(() -> mayRead(token.path("SecretID").asString()));
         replicationToken.set("made up");
         await().until(() -> {
             createToken(primary, ROOT, "app", false);
@@ -274,15 +274,15 @@ final class AclReplicatorTest {
 
         // These writes do not depend on a replica.
         String local =
-                createToken(secondary, ROOT, "app", true).path("AccessorID").asText();
+                createToken(secondary, ROOT, "app", true).path("AccessorID").asString();
         write(secondary, ROOT, "PUT /v1/acl/token/", local, Map.of("Description", "changed", "Local", true));
         deleteToken(secondary, createToken(primary, ROOT, "app", false));
 
         replicationToken.set(ROOT);
         await().until(() -> status("").lastErrorMessage().isEmpty());
-        assertThat(mayRead(token.path("SecretID").asText())).isFalse();
+        assertThat(mayRead(token.path("SecretID").asString())).isFalse();
         write(secondary, ROOT, "PUT /v1/acl/policy/", id, Map.of("Name", "app", "Rules", RULES));
-        await().until(() -> mayRead(token.path("SecretID").asText()));
+        await().until(() -> mayRead(token.path("SecretID").asString()));
     }
 
     @Test
@@ -360,7 +360,7 @@ final class AclReplicatorTest {
     void reportsPauseUntilRebuiltPrimaryIsAccepted(@TempDir Path emptyDir) {
         createPolicy(primary, ROOT, "app", RULES);
         String secret =
-                createToken(primary, ROOT, "app", false).path("SecretID").asText();
+                createToken(primary, ROOT, "app", false).path("SecretID").asString();
         startReplication();
         await().until(() -> mayRead(secret));
 
@@ -412,17 +412,17 @@ final class AclReplicatorTest {
         createPolicy(primary, ROOT, "app", RULES);
         JsonNode known = createToken(primary, ROOT, "app", false);
         startReplication();
-        await().until(() -> mayRead(known.path("SecretID").asText()));
+        await().until(() -> mayRead(known.path("SecretID").asString()));
         link.cut = true;
 
         assertThat(mayRead("made up")).isFalse();
-        assertThat(mayRead(known.path("SecretID").asText())).isTrue();
+        assertThat(mayRead(known.path("SecretID").asString())).isTrue();
         assertThatThrownBy(() -> createToken(secondary, ROOT, "app", false))
                 .hasMessage("failed to forward ACL write to primary datacenter dc0: cut");
         JsonNode local = createToken(secondary, ROOT, "app", true);
-        assertThat(mayRead(local.path("SecretID").asText())).isTrue();
+        assertThat(mayRead(local.path("SecretID").asString())).isTrue();
         deleteToken(secondary, local);
-        assertThat(mayRead(local.path("SecretID").asText())).isFalse();
+        assertThat(mayRead(local.path("SecretID").asString())).isFalse();
     }
 
     @Test
@@ -434,7 +434,7 @@ final class AclReplicatorTest {
         JsonNode localToken = createToken(secondary, "own", "other", false);
         createPolicy(primary, ROOT, "app", RULES);
         JsonNode token = createToken(primary, ROOT, "app", false);
-        String secret = token.path("SecretID").asText();
+        String secret = token.path("SecretID").asString();
         startReplication();
 
         await().until(() -> status("own").conflicts().size() == 2);
@@ -443,8 +443,8 @@ final class AclReplicatorTest {
                 .containsExactly(
                         "policy \"app\": its name, ID or secret conflicts with a local object",
                         "token %s \"app\": one of its policies or roles was not replicated"
-                                .formatted(token.path("AccessorID").asText()));
-        assertThat(mayRead(localToken.path("SecretID").asText())).isTrue();
+                                .formatted(token.path("AccessorID").asString()));
+        assertThat(mayRead(localToken.path("SecretID").asString())).isTrue();
         assertThat(mayRead(secret)).isFalse();
 
         // A local token advances the primary's index, but leaves nothing to replicate.
@@ -456,14 +456,14 @@ final class AclReplicatorTest {
         createPolicy(primary, ROOT, "news", "");
         await().until(() -> mayRead(secret));
         await().until(() -> status("").conflicts().isEmpty());
-        assertThat(mayRead(localToken.path("SecretID").asText())).isTrue();
+        assertThat(mayRead(localToken.path("SecretID").asString())).isTrue();
     }
 
     @Test
     void keepsReplicatingAfterBootstrapResetAndUpdateOfAnonymousToken() throws Exception {
         createPolicy(primary, ROOT, "app", RULES);
         JsonNode token = createToken(primary, ROOT, "app", false);
-        String secret = token.path("SecretID").asText();
+        String secret = token.path("SecretID").asString();
         startReplication();
         await().until(() -> mayRead(secret));
 

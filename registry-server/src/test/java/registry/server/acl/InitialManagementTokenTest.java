@@ -117,7 +117,7 @@ class InitialManagementTokenTest {
     private String bootstrap() {
         return test.write("PUT /v1/acl/bootstrap", "", Map.of())
                 .path("SecretID")
-                .asText();
+                .asString();
     }
 
     /** Waits for the token, deletes it, and verifies that it stays deleted. */

@@ -142,7 +142,7 @@ class NodeTokenBinderTest {
         String secret = test.as("root")
                 .write("PUT /v1/acl/token", "", grants)
                 .path("SecretID")
-                .asText();
+                .asString();
         String unchanged = EXTERNAL_NODE.replace("}", ", \"Service\": {\"Service\": \"api\"}}");
         assertThat(test.as(secret).register(unchanged)).isTrue();
 

@@ -10,8 +10,6 @@ import static registry.server.authmethod.TestIssuer.base64;
 import static registry.server.authmethod.TestIssuer.claims;
 import static registry.server.authmethod.TestIssuer.signingInput;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.NullNode;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpServer;
 import java.io.ByteArrayInputStream;
@@ -53,6 +51,8 @@ import registry.server.snapshot.SnapshotArchive;
 import registry.server.snapshot.SnapshotEndpoint;
 import registry.server.state.State;
 import registry.server.state.Tx;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.NullNode;
 
 /** Tests auth methods, binding rules, login and logout on a server with a default-deny policy. */
 @Tag("verify")
@@ -81,7 +81,7 @@ final class LoginTest {
         configure(Map.of());
         ruleId = rule("service", "${value.service}", "service in value")
                 .path("ID")
-                .asText();
+                .asString();
     }
 
     @AfterEach
@@ -97,9 +97,9 @@ final class LoginTest {
                 "POST /v1/acl/login",
                 "",
                 Map.of("AuthMethod", "NOMAD", "BearerToken", TRUSTED.sign(claims()) + "\n", "Meta", Map.of("a", "b")));
-        assertThat(token.path("AuthMethod").asText()).isEqualTo("nomad");
+        assertThat(token.path("AuthMethod").asString()).isEqualTo("nomad");
         assertThat(token.path("Local").asBoolean()).isTrue();
-        assertThat(token.path("Description").asText()).isEqualTo("token created via login: {\"a\":\"b\"}");
+        assertThat(token.path("Description").asString()).isEqualTo("token created via login: {\"a\":\"b\"}");
         assertThat(canWriteService(token, "web")).isTrue();
         assertThat(canWriteService(token, "db")).isFalse();
 
@@ -265,9 +265,9 @@ final class LoginTest {
 
         JsonNode token = login(TRUSTED.sign(claims("org", Map.of("team", "Ops"), "groups", List.of("dev"))));
 
-        assertThat(token.path("Roles").findValuesAsText("Name")).containsExactly("team-ops");
-        assertThat(token.path("Policies").findValuesAsText("Name")).containsExactly("readers");
-        assertThat(token.findValuesAsText("NodeName")).containsExactly("web-1");
+        assertThat(token.path("Roles").findValuesAsString("Name")).containsExactly("team-ops");
+        assertThat(token.path("Policies").findValuesAsString("Name")).containsExactly("readers");
+        assertThat(token.findValuesAsString("NodeName")).containsExactly("web-1");
         assertThat(canWriteService(token, "ops")).isTrue();
     }
 
@@ -278,11 +278,11 @@ final class LoginTest {
         String jwt = TRUSTED.sign(claims("org", Map.of("team", "Ops")));
 
         admin("PUT /v1/acl/" + type, "", Map.of("Name", "Ops"));
-        assertThat(login(jwt).path(links).findValuesAsText("Name")).containsExactly("Ops");
+        assertThat(login(jwt).path(links).findValuesAsString("Name")).containsExactly("Ops");
         admin("PUT /v1/acl/" + type, "", Map.of("Name", "OPS"));
         assertThat(login(jwt).path(links)).isEmpty();
         admin("PUT /v1/acl/" + type, "", Map.of("Name", "ops"));
-        assertThat(login(jwt).path(links).findValuesAsText("Name")).containsExactly("ops");
+        assertThat(login(jwt).path(links).findValuesAsString("Name")).containsExactly("ops");
     }
 
     @Test
@@ -318,7 +318,7 @@ final class LoginTest {
     }
 
     private List<String> boundNodes(Map<String, Object> claims) {
-        return login(TRUSTED.sign(claims)).findValuesAsText("NodeName");
+        return login(TRUSTED.sign(claims)).findValuesAsString("NodeName");
     }
 
     @Test
@@ -371,23 +371,23 @@ final class LoginTest {
         JsonNode kept = test.write(
                 "POST /v1/acl/login", "", Map.of("AuthMethod", "other", "BearerToken", TRUSTED.sign(claims())));
         JsonNode deleted = login(TRUSTED.sign(claims()));
-        assertThat(read("tokens", "", "authmethod=nomad").findValuesAsText("SecretID"))
+        assertThat(read("tokens", "", "authmethod=nomad").findValuesAsString("SecretID"))
                 .containsExactly(secret(deleted));
 
         admin("DELETE /v1/acl/auth-method/", "Nomad", "");
 
         assertFails("ACL not found", () -> canWriteService(deleted, "web"));
         assertThat(canWriteService(kept, "db")).isTrue();
-        assertThat(read("auth-methods", "").findValuesAsText("Name")).containsExactly("other");
-        assertThat(read("binding-rules", "").findValuesAsText("AuthMethod")).containsExactly("other");
+        assertThat(read("auth-methods", "").findValuesAsString("Name")).containsExactly("other");
+        assertThat(read("binding-rules", "").findValuesAsString("AuthMethod")).containsExactly("other");
     }
 
     @Test
     void loginTokenCannotBeDetachedFromItsMethod() {
-        String id = login(TRUSTED.sign(claims())).path("AccessorID").asText();
+        String id = login(TRUSTED.sign(claims())).path("AccessorID").asString();
         assertThat(admin("PUT /v1/acl/token/", id, Map.of("Local", true))
                         .path("AuthMethod")
-                        .asText())
+                        .asString())
                 .isEqualTo("nomad");
         assertFails(
                 "Cannot change AuthMethod",
@@ -402,11 +402,11 @@ final class LoginTest {
                 "PUT /v1/acl/auth-method/",
                 "nomad",
                 Map.of("MaxTokenTTL", "5m", "TokenLocality", "global", "Config", config(Map.of())));
-        assertThat(method.path("MaxTokenTTL").asText()).isEqualTo("5m0s");
+        assertThat(method.path("MaxTokenTTL").asString()).isEqualTo("5m0s");
         JsonNode token = login(TRUSTED.sign(claims()));
         assertThat(token.path("Local").asBoolean()).isFalse();
-        assertThat(Instant.parse(token.path("ExpirationTime").asText()))
-                .isEqualTo(Instant.parse(token.path("CreateTime").asText()).plusSeconds(300));
+        assertThat(Instant.parse(token.path("ExpirationTime").asString()))
+                .isEqualTo(Instant.parse(token.path("CreateTime").asString()).plusSeconds(300));
         assertThat(AclTables.nextDeadline(state())).isPresent();
     }
 
@@ -616,7 +616,7 @@ final class LoginTest {
     }
 
     private static String secret(JsonNode token) {
-        return token.path("SecretID").asText();
+        return token.path("SecretID").asString();
     }
 
     private void assertAccepted(String jwt) {

@@ -188,7 +188,7 @@ class CatalogEndpointTest {
                 "Proxy":%s,"Connect":{"Native":true}}}\
                 """.formatted(proxy.replace("\"Expose\":{}", "\"Mode\":\"\"")));
         var shown = Json.tree(test.text("GET /v1/catalog/service/", "web-proxy").getBytes(UTF_8));
-        assertThat(shown.at("/0/ServiceKind").textValue()).isEqualTo("connect-proxy");
+        assertThat(shown.at("/0/ServiceKind").stringValue()).isEqualTo("connect-proxy");
         assertThat(shown.at("/0/ServiceProxy")).isEqualTo(Json.tree(proxy.getBytes(UTF_8)));
         assertThat(shown.at("/0/ServiceConnect").toString()).isEqualTo("{\"Native\":true}");
     }

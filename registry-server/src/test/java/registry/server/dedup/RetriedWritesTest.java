@@ -95,12 +95,12 @@ class RetriedWritesTest {
                         "PUT /v1/acl/policy",
                         "",
                         Map.of("Name", "keys", "Rules", "key_prefix \"\" { policy = \"write\" }"));
-        String accessor = Json.tree(token.getBytes(UTF_8)).path("AccessorID").asText();
+        String accessor = Json.tree(token.getBytes(UTF_8)).path("AccessorID").asString();
         test.as("root").write("PUT /v1/acl/token/", accessor, Map.of("Policies", List.of(Map.of("Name", "keys"))));
     }
 
     private static String secret(String token) {
-        return Json.tree(token.getBytes(UTF_8)).path("SecretID").asText();
+        return Json.tree(token.getBytes(UTF_8)).path("SecretID").asString();
     }
 
     @Test
@@ -182,7 +182,7 @@ class RetriedWritesTest {
         String id = test.as("root")
                 .write("PUT /v1/session/create", "", Map.of("Node", "db", "NodeChecks", List.of(), "TTL", "60s"))
                 .path("ID")
-                .asText();
+                .asString();
         ServerRequest renew = ServerRequest.of(SessionEndpoint.RENEW, Credential.NONE, id);
         String first = send(FIRST, "root", renew);
 

@@ -2,13 +2,13 @@ package registry.server.faults;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import registry.api.json.Json;
 import registry.rpc.Consistency;
 import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.kv.KvEndpoint;
+import tools.jackson.databind.JsonNode;
 
 /**
  * The result of reading a key from a server.

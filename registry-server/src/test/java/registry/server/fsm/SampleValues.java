@@ -1,6 +1,5 @@
 package registry.server.fsm;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.lang.reflect.AnnotatedParameterizedType;
 import java.lang.reflect.AnnotatedType;
 import java.lang.reflect.ParameterizedType;
@@ -16,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 import registry.api.json.SinceLevel;
 import registry.server.state.FeatureLevels;
+import tools.jackson.databind.JsonNode;
 
 /**
  * A generator of deterministic sample instances of a record type. Together, the samples cover every component and enum

@@ -3,7 +3,6 @@ package registry.server.health;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,6 +14,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import registry.api.HealthCheck;
 import registry.api.json.Json;
 import registry.server.TestServer;
+import tools.jackson.databind.JsonNode;
 
 class HealthHistoryTest {
     @AutoClose
@@ -36,16 +36,16 @@ class HealthHistoryTest {
         List<String> changes = new ArrayList<>();
         for (JsonNode change :
                 Json.tree(test.get("GET /v1/health/history", "", params).body())) {
-            String check = change.path("CheckID").asText();
-            changes.add(change.path("Node").asText()
+            String check = change.path("CheckID").asString();
+            changes.add(change.path("Node").asString()
                     + "/"
-                    + (check.isEmpty() ? change.path("ServiceID").asText() : check)
+                    + (check.isEmpty() ? change.path("ServiceID").asString() : check)
                     + " "
-                    + change.path("From").asText()
+                    + change.path("From").asString()
                     + ">"
-                    + change.path("To").asText()
+                    + change.path("To").asString()
                     + " "
-                    + change.path("Output").asText());
+                    + change.path("Output").asString());
         }
         return changes;
     }

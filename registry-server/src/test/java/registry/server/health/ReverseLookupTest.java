@@ -2,7 +2,6 @@ package registry.server.health;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -12,6 +11,7 @@ import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
 import registry.common.net.AddressKey;
 import registry.server.TestServer;
+import tools.jackson.databind.JsonNode;
 
 class ReverseLookupTest {
     /** The spellings of service addresses, with their keys. */
@@ -68,6 +68,6 @@ class ReverseLookupTest {
         JsonNode nodes =
                 Json.tree(test.get("GET /v1/internal/ui/nodes", "", UiEndpoint.SERVICE_ADDRESS_PARAM + "=" + key)
                         .body());
-        return nodes.findValuesAsText("Service");
+        return nodes.findValuesAsString("Service");
     }
 }

@@ -45,7 +45,7 @@ class QueryEndpointTest {
 
     private String create(String json) {
         String response = apply("POST /v1/query", "", json);
-        return Json.tree(response.getBytes(UTF_8)).path("ID").asText();
+        return Json.tree(response.getBytes(UTF_8)).path("ID").asString();
     }
 
     /** Creates a named query for the service {@code pq} and returns its ID. */
@@ -56,7 +56,7 @@ class QueryEndpointTest {
     private List<String> run(String name, String... params) {
         return Json.tree(test.get(QueryEndpoint.EXECUTE.name(), name, params).body())
                 .path("Nodes")
-                .findValuesAsText("Address")
+                .findValuesAsString("Address")
                 .stream()
                 .filter(address -> !address.isEmpty())
                 .toList();

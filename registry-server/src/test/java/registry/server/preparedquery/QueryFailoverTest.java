@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
@@ -21,6 +20,7 @@ import registry.rpc.ServerClient;
 import registry.rpc.ServerRequest;
 import registry.server.TestServer;
 import registry.server.config.AclConfig;
+import tools.jackson.databind.JsonNode;
 
 /** Tests failover to three remote datacenters: one with the service, one without it, and one that is unreachable. */
 class QueryFailoverTest {
@@ -83,7 +83,7 @@ class QueryFailoverTest {
         JsonNode response = run(failover);
         assertThat(response.path("Failovers").asInt()).isEqualTo(expectedFailovers);
         assertThat(response.path("Nodes")).hasSize(expectedInstances);
-        assertThat(response.path("DNS").path("TTL").asText()).isEqualTo("7s");
+        assertThat(response.path("DNS").path("TTL").asString()).isEqualTo("7s");
         assertThat(response.has("Query")).isFalse();
     }
 
@@ -94,7 +94,7 @@ class QueryFailoverTest {
                 """);
         JsonNode response = run("{\"NearestN\":2}");
         assertThat(response.path("Failovers").asInt()).isZero();
-        assertThat(response.at("/Nodes/0/Node/Node").asText()).isEqualTo("near");
+        assertThat(response.at("/Nodes/0/Node/Node").asString()).isEqualTo("near");
     }
 
     /** Only the token {@code root} may read the instance in the other datacenter. */

@@ -341,7 +341,7 @@ class LeaderForwarderTest {
         String accessorId = Json.tree(
                         strict.get("GET /v1/acl/token/self", "", "token=root").body())
                 .path("AccessorID")
-                .asText();
+                .asString();
         var delete = ServerRequest.of(TestRoutes.named("DELETE /v1/acl/token/"), Credential.NONE, accessorId);
         assertThatThrownBy(() -> server.send(delete.withToken("root"), within(1000)))
                 .hasMessage("Deletion of the request's authorization token is not permitted");

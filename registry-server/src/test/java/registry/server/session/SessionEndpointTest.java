@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.awaitWakeUp;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -25,6 +24,7 @@ import registry.api.Session;
 import registry.api.json.Json;
 import registry.common.identity.MembershipView;
 import registry.server.TestServer;
+import tools.jackson.databind.node.ObjectNode;
 
 class SessionEndpointTest {
     private static final long SECOND = 1_000_000_000;
@@ -81,7 +81,7 @@ class SessionEndpointTest {
             body.putPOJO("NodeChecks", words(nodeChecks));
         }
 
-        String id = test.write("PUT /v1/session/create", "", body).path("ID").asText();
+        String id = test.write("PUT /v1/session/create", "", body).path("ID").asString();
 
         Session[] created = Json.read(test.get("GET /v1/session/info/", id).body(), Session[].class);
         assertThat(created[0].nodeChecks()).isEqualTo(words(expected));

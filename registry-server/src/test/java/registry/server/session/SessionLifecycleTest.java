@@ -4,8 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
@@ -20,6 +18,8 @@ import registry.server.TestServer;
 import registry.server.catalog.CatalogOp;
 import registry.server.fsm.Fsm;
 import registry.server.state.State;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Tests when a session is created, when it ends, and when it must not end. */
 class SessionLifecycleTest {
@@ -192,7 +192,7 @@ class SessionLifecycleTest {
     private String create(String fields) {
         var body = (ObjectNode) json("{'Node':'x','NodeChecks':[]}");
         body.setAll((ObjectNode) json("{" + fields + "}"));
-        return test.write("PUT /v1/session/create", "", body).path("ID").asText();
+        return test.write("PUT /v1/session/create", "", body).path("ID").asString();
     }
 
     private JsonNode info(String id) {

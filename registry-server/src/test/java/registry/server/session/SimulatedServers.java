@@ -124,7 +124,7 @@ final class SimulatedServers {
         var request = ServerRequest.of(SessionEndpoint.CREATE, Credential.NONE).withBody(body);
         return Json.tree(leader.handle(Authorizer.ALLOW_ALL, request))
                 .path("ID")
-                .asText();
+                .asString();
     }
 
     /** Returns the IDs of the sessions in the committed state. */

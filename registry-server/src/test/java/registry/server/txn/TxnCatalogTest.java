@@ -3,7 +3,6 @@ package registry.server.txn;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.UUID;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -16,6 +15,7 @@ import registry.api.json.Json;
 import registry.rpc.Credential;
 import registry.rpc.ServerRequest;
 import registry.server.TestServer;
+import tools.jackson.databind.JsonNode;
 
 /** Tests the transaction verbs for nodes, services and checks. */
 class TxnCatalogTest {
@@ -187,7 +187,7 @@ class TxnCatalogTest {
     }
 
     private void assertFails(String ops, String error) throws InterruptedException {
-        assertThat(send(409, ops).path("Errors").findValuesAsText("What"))
+        assertThat(send(409, ops).path("Errors").findValuesAsString("What"))
                 .singleElement()
                 .asString()
                 .contains(error);

@@ -1,6 +1,5 @@
 package registry.agent.watch;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -12,6 +11,7 @@ import registry.api.HealthSummary.ServiceState;
 import registry.common.task.SleeplessClock;
 import registry.common.task.VirtualClock;
 import registry.server.health.summary.SimulatedLeader;
+import tools.jackson.databind.JsonNode;
 
 /** The real {@link HealthWatch} in virtual time. */
 public final class SimulatedWatch {

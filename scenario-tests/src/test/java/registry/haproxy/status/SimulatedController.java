@@ -1,6 +1,5 @@
 package registry.haproxy.status;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -21,6 +20,7 @@ import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.runtime.ErrorRateTracker;
 import registry.haproxy.runtime.Slot;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The real error rates and backend reports of registry-haproxy, for a simulated HAProxy. */
 public final class SimulatedController {

@@ -3,12 +3,12 @@ package registry.agent.gossip.member;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.UUID;
 import registry.api.json.Json;
 import registry.common.identity.MembershipView.State;
+import tools.jackson.databind.node.ObjectNode;
 
 /** A factory of member records for tests. */
 public final class TestRecords {

@@ -620,7 +620,7 @@ class DisappearanceTest {
                         .body())
                 .valueStream()
                 .map(change ->
-                        change.path("From").asText() + ">" + change.path("To").asText())
+                        change.path("From").asString() + ">" + change.path("To").asString())
                 .toList()
                 .reversed();
     }

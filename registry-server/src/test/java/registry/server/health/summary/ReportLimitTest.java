@@ -3,8 +3,6 @@ package registry.server.health.summary;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,6 +23,8 @@ import registry.api.Session;
 import registry.api.json.Json;
 import registry.server.TestServer;
 import registry.server.kv.KvTable;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Tests the limit on the total size of the HAProxy reports. */
 final class ReportLimitTest {
@@ -142,7 +142,7 @@ final class ReportLimitTest {
                 }
             }
             List.of(report, first, difference)
-                    .forEach(each -> each.put(field, each.path(field).asText("") + "x".repeat(textLength)));
+                    .forEach(each -> each.put(field, each.path(field).asString("") + "x".repeat(textLength)));
             store("lb" + i, report, isRunning);
         }
 

@@ -52,11 +52,11 @@ class WorseningProblemTest {
     private final List<String> messages = new ArrayList<>();
     private final Map<String, String> states = new HashMap<>();
     private final SimulatedWatch watch = new SimulatedWatch(leader, clock, notification -> {
-        messages.add(notification.path("text").asText());
+        messages.add(notification.path("text").asString());
         notification
                 .path("Changes")
                 .forEach(each ->
-                        states.put(each.path("ID").asText(), each.path("To").asText()));
+                        states.put(each.path("ID").asString(), each.path("To").asString()));
     });
     private final TreeMap<String, String> metadata = new TreeMap<>();
     private long usedHeapPercent;
