@@ -304,10 +304,10 @@ client() {
         kiwiproject | ecwid | vertx)
             files=$(java_classes java) || { missing "$1"; return; }
             report "$1" "$(sh dev/build/find-jdk.sh)/bin/java" -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$files" "interop.${1^}" ;;
-        spring-cloud-4.3 | spring-cloud-5.0)
+        spring-cloud-4.3 | spring-cloud-5.1)
             case $1 in
                 *-4.3) files=$(spring_classes 4.3.0 3.5.7) ;;
-                *) files=$(spring_classes 5.0.0 4.0.7) ;;
+                *) files=$(spring_classes 5.1.1 4.2.1) ;;
             esac
             [ -n "$files" ] || { missing "$1"; return; }
             report "$1" "$(sh dev/build/find-jdk.sh)/bin/java" -cp "$files" interop.Spring ;;
@@ -391,7 +391,7 @@ client() {
     esac
 }
 
-ALL="python3-consul python3-consul2 npm-consul-1.2 npm-consul-2.0 kiwiproject ecwid vertx spring-cloud-4.3 spring-cloud-5.0 vmagent prometheus datacenters consul traefik vault docker-services external-services nomad nomad-identity terraform go go-api node testutil dnsmasq unbound haproxy ansible patroni moto cloud-stub"
+ALL="python3-consul python3-consul2 npm-consul-1.2 npm-consul-2.0 kiwiproject ecwid vertx spring-cloud-4.3 spring-cloud-5.1 vmagent prometheus datacenters consul traefik vault docker-services external-services nomad nomad-identity terraform go go-api node testutil dnsmasq unbound haproxy ansible patroni moto cloud-stub"
 # The clients that need a program from conda-forge.
 CONDA="prometheus datacenters consul traefik vault nomad nomad-identity terraform go go-api testutil moto cloud-stub"
 REQUESTS=(python3-requests python3-six python3-urllib3 python3-chardet python3-certifi python3-idna)

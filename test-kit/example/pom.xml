@@ -19,11 +19,10 @@
       <version>${test-kit.version}</version>
       <scope>test</scope>
     </dependency>
-    <!-- The main build uses JUnit 6, so this project covers JUnit 5. -->
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter</artifactId>
-      <version>5.10.2</version>
+      <version>6.1.3</version>
       <scope>test</scope>
     </dependency>
     <dependency>

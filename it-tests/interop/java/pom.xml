@@ -7,7 +7,7 @@
   <description>Tests of third-party Java clients. Not part of the main build; see dev/test/interop.sh.</description>
 
   <properties>
-    <maven.compiler.release>21</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
 

@@ -4,7 +4,7 @@
   <parent>
     <groupId>io.micronaut.platform</groupId>
     <artifactId>micronaut-parent</artifactId>
-    <version>4.10.8</version>
+    <version>5.2.5</version>
   </parent>
   <groupId>registry</groupId>
   <artifactId>interop-micronaut</artifactId>
@@ -12,7 +12,7 @@
   <description>Tests Micronaut's service discovery across datacenters. Not part of the main build; see dev/test/interop.sh.</description>
 
   <properties>
-    <maven.compiler.release>21</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
 

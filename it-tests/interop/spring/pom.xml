@@ -7,12 +7,12 @@
   <description>A Spring Boot application that Spring Cloud Consul registers and configures. Not part of the main build; see dev/test/interop.sh.</description>
 
   <properties>
-    <maven.compiler.release>21</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <maven.compiler.parameters>true</maven.compiler.parameters>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <!-- Spring Cloud Consul 4.3 requires Boot 3.5 and uses consul-api. Version 5.0 requires Boot 4.0 and has its own client. -->
-    <spring-cloud-consul.version>5.0.0</spring-cloud-consul.version>
-    <spring-boot.version>4.0.7</spring-boot.version>
+    <!-- Spring Cloud Consul 4.3 requires Boot 3.5 and uses consul-api. Version 5.1 requires Boot 4.2 and has its own client. -->
+    <spring-cloud-consul.version>5.1.1</spring-cloud-consul.version>
+    <spring-boot.version>4.2.1</spring-boot.version>
   </properties>
 
   <dependencyManagement>
