@@ -280,7 +280,7 @@ final class UiEditingIT {
         }
         String id = agent.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"zeta-9\"}]}")
                 .path("AccessorID")
-                .asText();
+                .asString();
         open("#/acls/tokens/" + id);
         browser.awaitText(".properties", "Policy zeta-9");
         browser.awaitText(".options .option:first-child", "zeta-9");
@@ -471,7 +471,7 @@ final class UiEditingIT {
     }
 
     private static String createSession(String definition) throws Exception {
-        return agent.putJson("/v1/session/create", definition).path("ID").asText();
+        return agent.putJson("/v1/session/create", definition).path("ID").asString();
     }
 
     /** Waits for a field that contains the word, and selects the word. */

@@ -152,7 +152,7 @@ final class UiIdentityIT {
     void destroyDialogSaysThatKeysMayBeHidden() throws Exception {
         String session = agent.putJson("/v1/session/create", "{\"Behavior\": \"delete\"}")
                 .path("ID")
-                .asText();
+                .asString();
         agent.put("/v1/kv/pg/leader?acquire=" + session, "");
         agent.put("/v1/kv/pg/members/pg1?acquire=" + session, "");
         switchTo(browser, createToken("member", """

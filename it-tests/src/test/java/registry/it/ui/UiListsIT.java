@@ -72,7 +72,7 @@ final class UiListsIT {
                         {"Name": "postgres", "Node": "%s", "NodeChecks": [], "TTL": "86400s"}
                         """.formatted(NODE))
                 .path("ID")
-                .asText();
+                .asString();
         agent.put("/v1/kv/service/pg-main/leader?acquire=" + session, "");
         agent.put("/v1/kv/registry-haproxy/lb1/main?acquire=" + session, """
                 {"node": "lb1", "inSync": true, "services": [{"key": "notifications", "service": "notifications", "instances": 1}]}

@@ -347,7 +347,7 @@ class ConfigLoaderTest {
             value = {
                 "{\"service\": | failed to parse f.json: unexpected end of JSON input",
                 "# a comment\\n{} | failed to parse f.json: unexpected character ('#' (code 35)): expected a valid value",
-                "{\\n  \"a\": 1,\\n} | failed to parse f.json: unexpected character ('}' (code 125)): was expecting double-quote to start field name (line 3, column 1)",
+                "{\\n  \"a\": 1,\\n} | failed to parse f.json: unexpected character ('}' (code 125)): was expecting double-quote to start property name (line 3, column 1)",
                 "{\\n \"server\": true\\n | failed to parse f.json: unexpected end of JSON input (line 3, column 1)"
             })
     void reportsLineOfMalformedJson(String text, String expectedError) {

@@ -44,7 +44,7 @@ class RequestBodyDecoderTest {
                 "{|unexpected EOF",
                 "{\"Name\":|unexpected EOF",
                 "{\"Name\":\"x|unexpected EOF",
-                "{bad|Unexpected character ('b' (code 98)): was expecting double-quote to start field name",
+                "{bad|Unexpected character ('b' (code 98)): was expecting double-quote to start property name",
                 "bad|Unrecognized token 'bad': was expecting (JSON String, Number, Array, Object or token 'null', 'true' or 'false')",
                 "[]|body: expected an object, not []",
                 "\"x\"|body: expected an object, not \"x\"",
