@@ -51,7 +51,8 @@ def measure_first_response(program):
 def measure_startup(program):
     """Starts a server and a client agent with ACLs, sends requests to the client agent, and yields the rows of the table."""
     yield from measure_first_response(program)
-    settings = dict(acl=ACL, performance={'raft_multiplier': 1}, disable_coordinates=True, log_level='warn')
+    settings = dict(acl=ACL, encrypt_verify_incoming=False, performance={'raft_multiplier': 1},
+                    disable_coordinates=True, log_level='warn')
     with AgentGroup(program) as group:
         begin = time.monotonic()
         server = group.start('server', 1, server=True, bootstrap_expect=1, **settings)

@@ -29,7 +29,8 @@ get() { # PORT PATH FILE
 id() { sed 's/.*"ID":"\([^"]*\)".*/\1/'; }
 server() { # ARGUMENTS...
     agent server 11111111-1111-1111-1111-111111111111 8600 -server -bootstrap-expect=1 \
-        -hcl='acl { enabled = true tokens { initial_management = "'$token'" } }' "$@"
+        -hcl='encrypt_verify_incoming = false' \
+        -hcl='acl { enabled = true default_policy = "allow" tokens { initial_management = "'$token'" } }' "$@"
 }
 
 server -hcl='raft_snapshot_bytes = 2000'

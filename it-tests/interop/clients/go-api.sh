@@ -10,7 +10,7 @@ export OPERATOR_TOKEN=root CONSUL_HTTP_TOKEN=root
 cat >"$DIR/agent.hcl" <<C
 encrypt = "$(head -c 32 /dev/urandom | base64)" retry_join = ["127.0.0.1"] retry_interval = "1s"
 ports { http = $HTTP server = $SERVER serf_lan = $LAN serf_wan = -1 dns = -1 }
-acl { enabled = true tokens { initial_management = "root" } }
+acl { enabled = true default_policy = "allow" tokens { initial_management = "root" } }
 service { name = "web" check { ttl = "1h" } }
 C
 for n in 1 2 3 4; do

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.agent.config.AgentConfig;
+import registry.agent.config.ConfigException;
 import registry.agent.datadir.ConsulFingerprint;
 import registry.agent.datadir.ConsulMigration;
 import registry.agent.datadir.DataDirResolver;
@@ -25,6 +26,7 @@ import registry.agent.local.LocalStore;
 import registry.agent.metrics.GossipMetrics;
 import registry.agent.process.Shutdown;
 import registry.agent.process.SystemdStatus;
+import registry.agent.token.AclOmissionCheck;
 import registry.agent.token.AgentTokens;
 import registry.api.Node;
 import registry.common.encryption.Keyring;
@@ -74,6 +76,9 @@ final class NodeStorage {
         this.gossipMetrics = gossipMetrics;
         new IsolationCheck(config, Path.of("")).enforce();
         directory = closer.register(DataDirResolver.open(config));
+        AclOmissionCheck.error(config, directory.path()).ifPresent(error -> {
+            throw new ConfigException("Error starting agent: " + error);
+        });
         // These come first, because an opened directory no longer looks like Consul's.
         if (config.node().server() && !directory.temporary()) {
             ConsulFingerprint.verifyOrRecord(directory.path());
@@ -82,6 +87,9 @@ final class NodeStorage {
         DataDirectory locked = closer.register(DataDirectory.open(directory.path()));
         writePidFile(config.process().pidFile(), closer);
         tokens = new AgentTokens(directory.path(), config.acl().tokens());
+        if (config.node().server()) {
+            tokens.setAclEnabled(config.acl().server().enabled());
+        }
         keyring = Keyring.open(config.gossip().security(), directory.persistentFile(GossipFiles.KEYRING));
         GossipFiles.recordAdmission(directory.path(), keyring.isOwnHostOnly());
         String configuredId = migration.nodeId(config.node().id()).orElse("");

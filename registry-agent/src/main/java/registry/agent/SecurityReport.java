@@ -35,7 +35,7 @@ final class SecurityReport {
             if (!keyring.isOwnHostOnly()) {
                 warnAboutAcls(config, admission, aclEnabled);
             }
-            if (aclEnabled && !keyring.isStrict()) {
+            if (aclEnabled && !keyring.isStrict() && !keyring.excludesAllHosts()) {
                 log.warn("this server does not enforce gossip encryption, so other agents "
                         + "need an ACL token to register their nodes. Either set "
                         + "acl.tokens.agent on each agent, or set encrypt and enable "
@@ -62,7 +62,12 @@ final class SecurityReport {
         Role unauthenticated = admission.roleWithoutCertificate(port, false);
         boolean isOpen = unauthenticated == (port == Port.RPC ? Role.SERVER : Role.CLIENT);
         String name = port == Port.RPC ? "server RPC" : "gossip";
-        if (keyring.isOwnHostOnly() && unauthenticated != Role.NONE) {
+        if (keyring.excludesAllHosts() && unauthenticated != Role.NONE) {
+            log.info(
+                    "{} port admits no unauthenticated peers, because ACLs are enabled and encrypt is not set: port={}",
+                    name,
+                    number);
+        } else if (keyring.isOwnHostOnly() && unauthenticated != Role.NONE) {
             log.info(
                     "{} port admits unauthenticated peers only from this host, because encrypt is not set: port={}",
                     name,

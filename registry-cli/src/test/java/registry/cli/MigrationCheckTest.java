@@ -37,7 +37,7 @@ class MigrationCheckTest {
     private Result check(String hcl, String flags) throws IOException {
         Files.writeString(directory.resolve("base.hcl"), """
                 bind_addr = "127.0.0.1" node_name = "n1" retry_join = ["127.0.0.2"] data_dir = "%s/data"
-                encrypt_verify_incoming = false
+                encrypt_verify_incoming = false acl_default_policy = "allow"
                 """.formatted(directory));
         Files.writeString(directory.resolve("consul.env"), "");
         Files.writeString(directory.resolve("site.hcl"), hcl);

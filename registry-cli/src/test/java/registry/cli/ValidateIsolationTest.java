@@ -84,6 +84,34 @@ class ValidateIsolationTest {
         assertThat(directory.resolve("data")).doesNotExist();
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            ''                                           | ''                       | ''
+            retry_join = ["127.0.0.1", "localhost", "n1"] | ''                      | ''
+            retry_join_wan = ["127.0.0.1:8300"]          | ''                       | ''
+            retry_join = ["127.0.0.2"]                   | ''                       | "127.0.0.2" in retry_join
+            retry_join = ["localhost:8311"]              | ''                       | in retry_join
+            retry_join = ["203.0.113.1"]                 | ''                       | in retry_join
+            ''                                           | "127.0.0.1:8311": "id"   | lists a member at 127.0.0.1:8311
+            """)
+    void serverWithAclsNeedsKeyForAnyOtherAgent(String join, String member, String cause) throws IOException {
+        GossipFiles.recordAdmission(directory.resolve("data"), /* isOwnHostOnly= */ true);
+        writeGossipFile("members.json", "{\"Members\": {%s}}".formatted(member));
+        String hcl = join + " acl { enabled = true default_policy = \"deny\" } ";
+
+        String warnings = validate(hcl).err();
+
+        if (cause.isEmpty()) {
+            assertThat(warnings).isEmpty();
+        } else {
+            assertThat(warnings)
+                    .containsSubsequence("set encrypt", "has ACLs and no gossip key", cause)
+                    .doesNotContain("encrypt_verify_incoming");
+        }
+        assertThat(validate(hcl + "encrypt = \"" + KEY + "\"").err()).isEmpty();
+        assertThat(validate(hcl + "encrypt_verify_incoming = false").err()).isEmpty();
+    }
+
     @Test
     void acceptsEveryAddressOfThisHost() throws IOException {
         List<InetAddress> addresses = NetworkInterface.networkInterfaces()

@@ -718,7 +718,7 @@ class PermissionsTest {
 
     @Test
     void keyListPolicyRequiresListPermissionForPrefixQueries() {
-        var config = new AclConfig(true, DefaultPolicy.DENY, "", false, true);
+        var config = new AclConfig(true, false, DefaultPolicy.DENY, "", false, true);
         try (var test = new TestServer(directory, config, PermissionsTest::resolve)) {
             test.as(ALL).put("app/a", "1");
             List<String> needs = List.of("key:app/:list", READ_KEY);

@@ -18,6 +18,7 @@ final class FirstElectionIT {
         AgentPorts ports = AgentPorts.free();
         try (AgentProcess server = AgentProcess.agent()
                         .ports(ports)
+                        .admitOtherHosts()
                         .with("acl", acl)
                         .with("bootstrap_expect", 3)
                         .prepare();

@@ -142,6 +142,7 @@ final class NotificationsIT {
         return AgentProcess.agent()
                 .with("node_name", name)
                 .with("bootstrap_expect", 2)
+                .admitOtherHosts()
                 .with(
                         "acl",
                         Map.of(

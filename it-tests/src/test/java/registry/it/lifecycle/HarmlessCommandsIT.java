@@ -126,7 +126,15 @@ final class HarmlessCommandsIT {
                 .with("node_name", "real")
                 .with("encrypt", Cluster.GOSSIP_KEY)
                 .with("pid_file", site + "/agent.pid")
-                .with("acl", Map.of("enabled", true, "tokens", Map.of("initial_management", TOKEN)))
+                .with(
+                        "acl",
+                        Map.of(
+                                "enabled",
+                                true,
+                                "default_policy",
+                                "allow",
+                                "tokens",
+                                Map.of("initial_management", TOKEN)))
                 .token(TOKEN)
                 .start();
         running.put("/v1/kv/price", "42");

@@ -2,11 +2,14 @@ package registry.it.security;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import registry.it.fixture.AgentPorts;
+import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
@@ -52,6 +55,79 @@ final class AclMismatchIT {
                                     .contains("\"HealthyServers\":2")
                                     .doesNotContain("acl_mismatch"));
         }
+    }
+
+    /** Covers a new server, and then the same server after it has run with ACLs. */
+    @Test
+    void serverWithoutAclSettingsExitsInsteadOfServingData() throws Exception {
+        Map<String, Object> acl =
+                Map.of("enabled", true, "default_policy", "deny", "tokens", Map.of("initial_management", ROOT));
+        try (Cluster cluster = Cluster.of(1).later(1).onLoopback().token(ROOT).prepare()) {
+            Node leader = cluster.node("s1");
+            Node added = cluster.node("s2");
+            leader.agent().reconfigure("acl", acl);
+            leader.restart();
+            leader.put("/v1/kv/secret", "value");
+
+            assertExits(added.agent(), "the cluster's leader, s1, has ACLs enabled");
+            assertThat(added.agent().log()).doesNotContain("joining cluster");
+            assertThat(leader.getJson("/v1/operator/raft/configuration").path("Servers"))
+                    .hasSize(1);
+
+            added.agent().reconfigure("acl", acl);
+            added.restart();
+            await().until(() -> added.get("/v1/kv/secret?raw&stale").text(), "value"::equals);
+            added.kill();
+            added.agent().reconfigure("acl", Map.of());
+            assertExits(added.agent(), "this server last ran with ACLs");
+
+            // An explicit false is needed for only one start.
+            for (Map<String, Boolean> disabled : List.of(Map.of("enabled", false), Map.<String, Boolean>of())) {
+                added.agent().reconfigure("acl", disabled);
+                added.spawn();
+                await().ignoreExceptions()
+                        .until(
+                                () -> added.sendAs("", "GET", "/v1/kv/secret?raw&stale", "")
+                                        .text(),
+                                "value"::equals);
+                added.kill();
+            }
+        }
+    }
+
+    @Test
+    void keylessServerWithAclsRunsAloneAndRejectsItsOwnHost() throws Exception {
+        AgentPorts ports = AgentPorts.free();
+        var acl = Map.of("enabled", true, "default_policy", "deny", "tokens", Map.of("initial_management", ROOT));
+        List<String> join = List.of("127.0.0.1:" + ports.gossip());
+        try (AgentProcess server = AgentProcess.agent()
+                        .ports(ports)
+                        .with("acl", acl)
+                        .with("retry_join", join)
+                        .token(ROOT)
+                        .start();
+                AgentProcess other = AgentProcess.agent()
+                        .with("node_name", "n2")
+                        .with("acl", Map.of("enabled", false))
+                        .without("bootstrap_expect")
+                        .with("retry_join", join)
+                        .prepare()) {
+            await().until(() -> server.get("/v1/health/node/n1").text().contains("passing"));
+            assertThat(server.log()).doesNotContain("admits no other agent");
+
+            other.spawn();
+            await().untilAsserted(() -> {
+                assertThat(server.log()).contains("has ACLs and no gossip key, so it admits no other agent");
+                assertThat(other.log()).contains("none if it is a server with ACLs");
+            });
+            assertThat(server.getJson("/v1/agent/members")).hasSize(1);
+        }
+    }
+
+    private static void assertExits(AgentProcess server, String reason) {
+        server.spawn();
+        assertThat(server.awaitExit(WAIT_TIMEOUT)).isNotZero();
+        assertThat(server.log()).contains("acl.enabled is not set, but " + reason);
     }
 
     private static void restart(Cluster cluster, Node server, boolean enabled, String policy) {

@@ -122,7 +122,8 @@ final class EarlierDataIT {
         try (AgentProcess agent = AgentProcess.agent()
                 .with("node_name", "old-server")
                 .with("node_id", "11111111-1111-1111-1111-111111111111")
-                .with("acl", Map.of("enabled", true, "tokens", Map.of("default", TOKEN)))
+                .admitOtherHosts()
+                .with("acl", Map.of("enabled", true, "default_policy", "allow", "tokens", Map.of("default", TOKEN)))
                 .dataDir(data)
                 .start()) {
             await().untilAsserted(() -> assertThat(agent.getJson("/v1/acl/policy/" + READ_ONLY_POLICY)

@@ -12,7 +12,7 @@ import registry.server.config.AclConfig;
 /**
  * Converts the {@code acl} section and the equivalent top-level keys of older Consul versions to the ACL configuration.
  */
-record AclBinder(Settings settings, Settings acl, Consumer<String> warnings) {
+record AclBinder(Settings settings, Settings acl, boolean devMode, Consumer<String> warnings) {
     Acl bind() {
         boolean hasAclDatacenter = !settings.getString("acl_datacenter").isEmpty();
         boolean enabled = acl.getBoolean("enabled", hasAclDatacenter);
@@ -26,6 +26,19 @@ record AclBinder(Settings settings, Settings acl, Consumer<String> warnings) {
             throw new ConfigException(
                     "invalid ACL default policy \"%s\", expected allow, deny or warn".formatted(defaultPolicy));
         }
+        boolean omitted = !enabled && !acl.has("enabled");
+        if (!devMode) {
+            boolean hasPolicy = acl.has("default_policy") || settings.has("acl_default_policy");
+            ConfigException.throwIf(
+                    enabled && !hasPolicy && settings.getBoolean("server"),
+                    "ACLs are enabled on this server, but acl.default_policy is not set. Set it to \"deny\", or to "
+                            + "\"allow\" to let clients without a token read and write all data, as Consul does by default");
+            ConfigException.throwIf(
+                    omitted && policy != DefaultPolicy.ALLOW,
+                    "acl.default_policy is \"%s\", but acl.enabled is not set. Set acl.enabled to true, or set it to "
+                            + "false to run without ACLs",
+                    policy);
+        }
         boolean keyListPolicy =
                 acl.getBoolean("enable_key_list_policy", settings.getBoolean("acl_enable_key_list_policy"));
         Settings tokenSettings = acl.section("tokens");
@@ -33,7 +46,7 @@ record AclBinder(Settings settings, Settings acl, Consumer<String> warnings) {
         String keyRequiringAcls = policy != DefaultPolicy.ALLOW
                 ? "default_policy"
                 : keyListPolicy ? "enable_key_list_policy" : management.isEmpty() ? "" : "tokens.initial_management";
-        if (!enabled && !acl.has("enabled") && !keyRequiringAcls.isEmpty()) {
+        if (omitted && !keyRequiringAcls.isEmpty()) {
             warnings.accept(
                     "acl.%s has no effect because ACLs are not enabled: set acl.enabled to true, or set it to false to run without ACLs"
                             .formatted(keyRequiringAcls));
@@ -47,7 +60,7 @@ record AclBinder(Settings settings, Settings acl, Consumer<String> warnings) {
             tokens.put(type, token.isEmpty() ? legacyToken(type) : token);
         }
         return new Acl(
-                new AclConfig(enabled, policy, management, false, keyListPolicy),
+                new AclConfig(enabled, omitted, policy, management, false, keyListPolicy),
                 downPolicy,
                 new AgentTokens.Config(Map.copyOf(tokens), acl.getBoolean("enable_token_persistence")));
     }

@@ -63,12 +63,12 @@ record ConfigBinder(
         if (https.verifyIncoming() && !https.addresses().isEmpty() && ports.http() > 0) {
             warnAboutPlainHttp(http.addresses());
         }
-        AgentConfig.Acl acl = new AclBinder(settings, settings.section("acl"), warnings).bind();
+        AgentConfig.Acl acl = new AclBinder(settings, settings.section("acl"), devMode, warnings).bind();
         return new AgentConfig(
                 node,
                 bound,
                 ports,
-                gossip(addresses),
+                gossip(addresses, server && acl.server().enabled()),
                 wan(server, node.datacenter(), acl, addresses),
                 serverOptions,
                 process(server),
@@ -133,7 +133,7 @@ record ConfigBinder(
         });
     }
 
-    private AgentConfig.Gossip gossip(AddressBinder addresses) {
+    private AgentConfig.Gossip gossip(AddressBinder addresses, boolean enforcesAcls) {
         return new AgentConfig.Gossip(
                 addresses.join("start_join"),
                 addresses.join("retry_join"),
@@ -143,7 +143,7 @@ record ConfigBinder(
                 settings.getBoolean("rejoin_after_leave"),
                 settings.getDuration("reconnect_timeout"),
                 failureTimeouts(),
-                keyring());
+                keyring(enforcesAcls));
     }
 
     /** Derives the tolerated pause, which is Consul's minimum for a cluster of up to ten nodes. */
@@ -329,7 +329,7 @@ record ConfigBinder(
                 port);
     }
 
-    private Keyring.Config keyring() {
+    private Keyring.Config keyring(boolean enforcesAcls) {
         String encrypt = settings.getString("encrypt");
         if (!encrypt.isEmpty()) {
             try {
@@ -341,6 +341,7 @@ record ConfigBinder(
         return new Keyring.Config(
                 encrypt,
                 settings.getBoolean("encrypt_verify_incoming", !devMode || !encrypt.isEmpty()),
+                /* trustsOwnHost= */ devMode || !enforcesAcls,
                 settings.getBoolean("encrypt_verify_outgoing"),
                 settings.getBoolean("encrypt_verify_incoming", false)
                         || settings.getBoolean("encrypt_verify_outgoing", false),

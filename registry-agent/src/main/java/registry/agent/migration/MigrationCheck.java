@@ -17,6 +17,7 @@ import registry.agent.config.ConfigSources;
 import registry.agent.datadir.ConsulFingerprint;
 import registry.agent.datadir.ConsulMigration;
 import registry.agent.gossip.seed.IsolationCheck;
+import registry.agent.token.AclOmissionCheck;
 import registry.common.os.DurableFiles;
 import tools.jackson.databind.JsonNode;
 
@@ -92,6 +93,9 @@ public final class MigrationCheck {
     private void checkData(AgentConfig config) {
         try {
             Path dataDir = accessibleDataDir();
+            if (dataDir != null) {
+                AclOmissionCheck.error(config, dataDir).ifPresent(rejected::add);
+            }
             Optional<String> conflict =
                     dataDir == null || !config.node().server() ? Optional.empty() : ConsulFingerprint.error(dataDir);
             if (conflict.isPresent()) {

@@ -26,7 +26,10 @@ public final class AgentTokens {
     private static final String TOKENS_FILE = "acl-tokens.json";
     private static final String NODE_SECRET_FILE = "acl-node-secret";
 
-    /** The name of a marker file. It exists if the servers last reported that ACLs are enabled. */
+    /**
+     * The name of a marker file. It exists if this agent last ran with ACLs as a server, or learned from the servers
+     * that they are enabled.
+     */
     private static final String ACL_MARKER_FILE = "acl-enabled";
 
     private final Path file;
@@ -113,17 +116,21 @@ public final class AgentTokens {
         return Files.exists(aclMarker);
     }
 
-    /**
-     * Persists whether ACLs are enabled, for use at the next startup, when the servers may be unreachable. A failure is
-     * only logged.
-     */
+    /** Returns what {@link #isAclEnabled} would return in a data directory. */
+    static boolean wasAclEnabled(Path dataDir) {
+        return Files.exists(dataDir.resolve(ACL_MARKER_FILE));
+    }
+
+    /** Persists whether ACLs are enabled, for use at the next startup. A failure is only logged. */
     public void setAclEnabled(boolean enabled) {
         try {
-            if (enabled) {
-                DiskIo.run(() -> Files.write(aclMarker, new byte[0]));
-            } else {
-                DiskIo.run(() -> Files.deleteIfExists(aclMarker));
-            }
+            DiskIo.run(() -> {
+                if (!enabled) {
+                    Files.deleteIfExists(aclMarker);
+                } else if (!isAclEnabled()) {
+                    DurableFiles.replace(aclMarker, new byte[0]);
+                }
+            });
         } catch (IOException e) {
             log.warn("failed to update the marker file that records whether ACLs are enabled: file={}", aclMarker, e);
         }

@@ -76,9 +76,6 @@ class SecurityConfigTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "acl { default_policy = \"deny\" } | acl.default_policy has no effect because ACLs are not enabled",
-                "acl { default_policy = \"warn\" } | acl.default_policy has no effect because ACLs are not enabled",
-                "acl_default_policy = \"deny\" acl_master_token = \"x\" | acl.default_policy has no effect",
                 "acl { enable_key_list_policy = true } | acl.enable_key_list_policy has no effect",
                 "acl { tokens { master = \"x\" } } | acl.tokens.initial_management has no effect",
                 "verify_incoming_https = true | have no effect because HTTPS is disabled",
@@ -230,7 +227,9 @@ class SecurityConfigTest {
                     """)
     void recognizesSecondaryWithOrWithoutJoinList(String file, String primary, boolean hasProblem)
             throws ConfigException {
-        var wan = sources.file("f.hcl", file).config().wan();
+        var wan = sources.file("f.hcl", file + " acl_default_policy=\"allow\"")
+                .config()
+                .wan();
         assertThat(wan.primary()).isEqualTo(primary);
         assertThat(wan.replicationProblem().isPresent()).isEqualTo(hasProblem);
     }

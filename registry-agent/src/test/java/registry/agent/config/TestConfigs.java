@@ -18,6 +18,7 @@ public final class TestConfigs {
         flags.put("server", isServer)
                 .put("bootstrap_expect", isServer ? 1 : 0)
                 .put("data_dir", "/nonexistent/registry-test")
+                .put("acl_default_policy", "allow")
                 .put("bind_addr", "127.0.0.1")
                 .put("node_name", "n1");
         try {

@@ -33,7 +33,7 @@ class EncryptedMembershipTest {
     }
 
     private static Keyring keyring(String key, @Nullable Path file) throws IOException {
-        return Keyring.open(new Keyring.Config(key, true, true, false, true, List.of()), file);
+        return Keyring.open(new Keyring.Config(key, true, true, true, false, true, List.of()), file);
     }
 
     @Test
@@ -73,7 +73,7 @@ class EncryptedMembershipTest {
     @Test
     void rejectsKeyringOperationsUnlessEncryptionIsEnforced() throws Exception {
         int first = freePort();
-        Keyring lenient = Keyring.open(new Keyring.Config(KEY_ONE, false, false, false, true, List.of()), null);
+        Keyring lenient = Keyring.open(new Keyring.Config(KEY_ONE, false, true, false, false, true, List.of()), null);
         try (var n1 = start(node("n1", first).with(lenient));
                 var n2 = start(node("n2", freePort(), first))) {
             // Only n1 has a key, as in a cluster where encryption is being enabled.

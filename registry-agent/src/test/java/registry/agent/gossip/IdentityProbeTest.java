@@ -33,7 +33,7 @@ class IdentityProbeTest {
 
     private static Keyring keyring(boolean encrypted) throws IOException {
         return encrypted
-                ? Keyring.open(new Keyring.Config(KEY, true, true, false, true, List.of()), null)
+                ? Keyring.open(new Keyring.Config(KEY, true, true, true, false, true, List.of()), null)
                 : Keyring.off();
     }
 

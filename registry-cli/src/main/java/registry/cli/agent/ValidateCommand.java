@@ -17,6 +17,7 @@ import registry.agent.gossip.seed.GossipFiles;
 import registry.agent.gossip.seed.IsolationCheck;
 import registry.agent.migration.MigrationCheck;
 import registry.agent.migration.MigrationReport;
+import registry.agent.token.AclOmissionCheck;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
@@ -88,6 +89,7 @@ public final class ValidateCommand {
             return;
         }
         Path dataDir = workingDirectory.resolve(configured);
+        AclOmissionCheck.error(config, dataDir).ifPresent(errors::add);
         try {
             if (config.node().server()) {
                 ConsulFingerprint.error(dataDir).ifPresent(errors::add);

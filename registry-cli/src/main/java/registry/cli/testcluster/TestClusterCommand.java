@@ -35,11 +35,13 @@ import tools.jackson.databind.node.ObjectNode;
 public final class TestClusterCommand {
     /**
      * The configuration shared by all agents. It enables gossip encryption, which lets agents register their own nodes
-     * without an ACL token.
+     * without an ACL token. The default policy has its legacy key, so that a user's file can override it with either
+     * key.
      */
     private static final String SETTINGS = """
             {"data_dir": %s, "encrypt": "%s",
              "autopilot": {"server_stabilization_time": "0s"},
+             "acl_default_policy": "allow",
              "acl": {"enabled": false, "tokens": {"initial_management": "%s"}}}
             """;
 

@@ -13,7 +13,8 @@ import java.net.InetAddress;
  *       certificates of HTTPS clients.
  *   <li>Every other peer must prove that it has a gossip key, if a key is required. This applies inside TLS as well.
  *   <li>An agent with an empty keyring requires a key from the peers on other hosts, and so rejects them, unless
- *       {@code encrypt_verify_incoming} is false. See {@link #forPeer}.
+ *       {@code encrypt_verify_incoming} is false. A server with ACLs treats its own host in the same way. See
+ *       {@link #forPeer}.
  * </ol>
  *
  * @param keyRequired whether {@code encrypt} is set and {@code encrypt_verify_incoming} is true

@@ -154,9 +154,9 @@ public final class Handshake {
     }
 
     /** Reports to a client that its host is excluded, and returns the exception that the server should throw. */
-    public static OtherHostRejectedException rejectOtherHost(OutputStream out) throws IOException {
+    public static OtherHostRejectedException rejectOtherHost(Keyring keyring, OutputStream out) throws IOException {
         send(out, Reply.OWN_HOST_ONLY);
-        return OtherHostRejectedException.byThisNode();
+        return OtherHostRejectedException.byThisNode(keyring);
     }
 
     /**
@@ -191,7 +191,7 @@ public final class Handshake {
         }
         if (ids.length == 0) {
             if (keyring.excludesHost(peer)) {
-                throw rejectOtherHost(rawOut);
+                throw rejectOtherHost(keyring, rawOut);
             }
             send(
                     rawOut,

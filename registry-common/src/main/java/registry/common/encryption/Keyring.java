@@ -41,8 +41,9 @@ public final class Keyring {
      * The gossip encryption settings.
      *
      * @param encrypt the initial key in Base64, or an empty string; the keyring file takes precedence
-     * @param verifyIncoming whether unencrypted incoming traffic is rejected. With an empty keyring, this applies only
-     *     to the traffic of other hosts.
+     * @param verifyIncoming whether unencrypted incoming traffic is rejected
+     * @param trustsOwnHost whether an empty keyring exempts the peers on this host from {@code verifyIncoming}. A
+     *     server with ACLs must not do that, because any local user could join it as a server and read all data.
      * @param verifyOutgoing whether outgoing traffic is encrypted
      * @param required whether the configuration asks for encryption, so that a missing key is logged
      * @param keyringFile whether the keyring is stored on disk
@@ -51,6 +52,7 @@ public final class Keyring {
     public record Config(
             String encrypt,
             boolean verifyIncoming,
+            boolean trustsOwnHost,
             boolean verifyOutgoing,
             boolean required,
             boolean keyringFile,
@@ -171,7 +173,7 @@ public final class Keyring {
 
     /** Returns an empty keyring, which disables encryption. */
     public static Keyring off() {
-        return new Keyring(List.of(), null, new Config("", false, false, false, false, List.of()));
+        return new Keyring(List.of(), null, new Config("", false, true, false, false, false, List.of()));
     }
 
     private static List<GossipKey> read(Path file) throws IOException {
@@ -220,16 +222,21 @@ public final class Keyring {
     }
 
     /**
-     * Returns whether only peers on this host are admitted without a certificate. This is the default for an empty
-     * keyring.
+     * Returns whether at most the peers on this host are admitted without a certificate. This is the default for an
+     * empty keyring.
      */
     public boolean isOwnHostOnly() {
         return !isEnabled() && config.verifyIncoming();
     }
 
-    /** Returns whether {@link #isOwnHostOnly} excludes the peer at this address. */
+    /** Returns whether not even the peers on this host are admitted without a certificate, for lack of a key. */
+    public boolean excludesAllHosts() {
+        return isOwnHostOnly() && !config.trustsOwnHost();
+    }
+
+    /** Returns whether the lack of a key excludes the peer at this address. */
     public boolean excludesHost(InetAddress peer) {
-        return isOwnHostOnly() && !IpAddresses.isOwn(peer);
+        return excludesAllHosts() || (isOwnHostOnly() && !IpAddresses.isOwn(peer));
     }
 
     /** Returns whether the key is currently installed. */

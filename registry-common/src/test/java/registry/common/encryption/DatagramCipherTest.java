@@ -22,7 +22,7 @@ class DatagramCipherTest {
     private static final byte[] HEARTBEAT = {'R', 'G', 'F', '1', 0, 1, 2, 3};
 
     private static Keyring keyring(String... keys) throws IOException {
-        Keyring ring = Keyring.open(new Keyring.Config(keys[0], true, true, false, true, List.of()), null);
+        Keyring ring = Keyring.open(new Keyring.Config(keys[0], true, true, true, false, true, List.of()), null);
         for (String key : keys) {
             ring.install(key);
         }
@@ -177,7 +177,7 @@ class DatagramCipherTest {
 
     @Test
     void acceptsPlaintextAndCiphertextWhenVerificationIsOff() throws IOException {
-        Keyring lenient = Keyring.open(new Keyring.Config(ONE, false, false, false, true, List.of()), null);
+        Keyring lenient = Keyring.open(new Keyring.Config(ONE, false, true, false, false, true, List.of()), null);
         var member = new DatagramCipher(lenient);
         assertThat(member.seal(HEARTBEAT)).isEqualTo(HEARTBEAT);
         assertThat(member.open(HEARTBEAT, HEARTBEAT.length)).isEqualTo(HEARTBEAT);

@@ -22,7 +22,7 @@ class KeyringTest {
     private Path directory;
 
     private Keyring open(String configured) throws IOException {
-        return Keyring.open(new Keyring.Config(configured, true, true, false, true, List.of()), file());
+        return Keyring.open(new Keyring.Config(configured, true, true, true, false, true, List.of()), file());
     }
 
     private Path file() {
@@ -37,7 +37,7 @@ class KeyringTest {
 
     @Test
     void startsUnencryptedWhenRequiredKeyIsMissing() throws IOException {
-        var strict = new Keyring.Config("", true, true, true, true, List.of());
+        var strict = new Keyring.Config("", true, true, true, true, true, List.of());
         assertThat(Keyring.open(strict, file()).isEnabled()).isFalse();
         open(ONE);
         assertThat(Keyring.open(strict, file()).isEnabled())

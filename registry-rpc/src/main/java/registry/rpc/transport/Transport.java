@@ -248,7 +248,7 @@ public final class Transport implements AutoCloseable {
                 // Only the address is at fault. Closing with unread data would send a reset, which can discard the
                 // reply.
                 stream.readHandshake();
-                throw Handshake.rejectOtherHost(stream.out());
+                throw Handshake.rejectOtherHost(keys, stream.out());
             }
             throw new HandshakeRejectedException(
                     admission.verifyIncoming() && secured == null

@@ -56,7 +56,13 @@ class AdmissionTest {
         Admission admission() throws IOException {
             Keyring keyring = Keyring.open(
                     new Keyring.Config(
-                            encrypt ? KEY : "", encryptVerifyIncoming, encryptVerifyOutgoing, false, false, List.of()),
+                            encrypt ? KEY : "",
+                            encryptVerifyIncoming,
+                            true,
+                            encryptVerifyOutgoing,
+                            false,
+                            false,
+                            List.of()),
                     null);
             Path file = certificate ? Path.of("unused.pem") : null;
             return new TransportTls.Config(

@@ -47,7 +47,8 @@ class TransportKeysTest {
     }
 
     private static Keyring keyring(boolean incoming, boolean outgoing, String... keys) throws IOException {
-        Keyring ring = Keyring.open(new Keyring.Config(keys[0], incoming, outgoing, false, true, List.of()), null);
+        Keyring ring =
+                Keyring.open(new Keyring.Config(keys[0], incoming, true, outgoing, false, true, List.of()), null);
         for (String key : keys) {
             ring.install(key);
         }

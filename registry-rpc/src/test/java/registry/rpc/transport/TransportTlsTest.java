@@ -220,7 +220,7 @@ class TransportTlsTest {
     }
 
     private static Keyring keyring(String key) throws IOException {
-        return Keyring.open(new Keyring.Config(key, true, true, false, false, List.of()), null);
+        return Keyring.open(new Keyring.Config(key, true, true, true, false, false, List.of()), null);
     }
 
     @Test

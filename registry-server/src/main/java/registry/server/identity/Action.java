@@ -19,6 +19,9 @@ sealed interface Action {
      */
     record Wait(String reason, boolean needsOperator) implements Action {}
 
+    /** The instruction to report a configuration error and exit. */
+    record Stop(String reason) implements Action {}
+
     /** The instruction to replace the server's notes. */
     record Remember(ClusterNotes notes) implements Action {}
 

@@ -231,6 +231,10 @@ final class ClusterDriver implements AutoCloseable {
                     logWait(wait);
                     return false;
                 }
+                case Action.Stop stop -> {
+                    storage.halt(stop.reason());
+                    return false;
+                }
                 case Action.Transfer transfer -> {
                     voters.startTransfer(Objects.requireNonNull(raft), transfer);
                     return false;
@@ -284,6 +288,7 @@ final class ClusterDriver implements AutoCloseable {
                         new Server(storage.raftId(), config.nodeId(), config.nodeName(), address),
                         config.dataDir().toString(),
                         config.options().bootstrapExpect(),
+                        config.acl().omitted(),
                         autopilot,
                         config.failureTimeouts(),
                         stateMachine.supportedFeatureLevel(),

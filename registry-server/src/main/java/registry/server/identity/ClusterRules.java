@@ -40,12 +40,13 @@ final class ClusterRules {
         if (!notes.equals(view.notes())) {
             return new Action.Remember(notes);
         }
-        return switch (view.phase()) {
+        Action action = switch (view.phase()) {
             case EMPTY -> bootstrap(view, newClusterId);
             case RECOVERING -> recover(view, newClusterId);
             case NODE_ID_CHANGED -> rejoinAsNewServer(view);
             case STARTING, SUSPENDED, ACTIVE -> participate(view);
         };
+        return AclRules.restrict(view, action);
     }
 
     /** Returns why a server waits for an operator or for its first cluster, if it does. */
@@ -54,7 +55,7 @@ final class ClusterRules {
             case NODE_ID_CHANGED -> Optional.of(nodeIdProblem(view));
             case SUSPENDED -> Optional.of(suspensionProblem(view));
             case EMPTY ->
-                bootstrap(view, () -> "") instanceof Action.Wait wait
+                AclRules.restrict(view, bootstrap(view, () -> "")) instanceof Action.Wait wait
                         ? Optional.of("server %s has not joined a cluster: %s"
                                 .formatted(view.self().name(), wait.reason()))
                         : Optional.empty();
@@ -258,9 +259,12 @@ final class ClusterRules {
                 ? ifSupported(view, clusterId, action)
                 : ServerStatus.lostQuorum(view.responses(), view.self())
                         .map(reason -> new Action.Wait(reason, true))
-                        .orElse(new Action.Wait(
-                                "waiting for a leader of cluster %s to respond on the RPC port".formatted(clusterId),
-                                false));
+                        .orElse(waitForLeader(clusterId));
+    }
+
+    static Action.Wait waitForLeader(String clusterId) {
+        return new Action.Wait(
+                "waiting for a leader of cluster %s to respond on the RPC port".formatted(clusterId), false);
     }
 
     /** Returns whether a cluster at a join address would take precedence over an action. */

@@ -39,6 +39,7 @@ record ClusterView(
      * This server's configuration and resources.
      *
      * @param dataDir the data directory, for messages
+     * @param isAclOmitted see {@link registry.server.config.AclConfig#omitted}
      * @param removed see {@link ServerStatus#removed}
      */
     record Local(
@@ -46,6 +47,7 @@ record ClusterView(
             Server server,
             String dataDir,
             int expect,
+            boolean isAclOmitted,
             AutopilotConfig autopilot,
             FailureTimeouts failureTimeouts,
             int supportedFeatureLevel,

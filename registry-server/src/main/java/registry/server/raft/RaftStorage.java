@@ -319,6 +319,13 @@ public final class RaftStorage {
         store.stop(FATAL_ERROR_EXIT_CODE);
     }
 
+    /** Stops the process immediately, and reports the reason to the operator. */
+    public void halt(String reason) {
+        System.err.println("==> stopping server immediately: " + reason);
+        log.error("stopping server immediately: reason=\"{}\"", reason);
+        store.stop(FATAL_ERROR_EXIT_CODE);
+    }
+
     /** Returns whether a disk write is stalled; see {@link NodeStore#isStalled}. */
     public boolean isStalled() {
         return store.isStalled();

@@ -32,7 +32,7 @@ public final class PeerConnectionFuzzer {
 
     public static void fuzzerInitialize() throws IOException {
         String key = Base64.getEncoder().encodeToString(new byte[32]);
-        keyring = Keyring.open(new Keyring.Config(key, false, true, false, true, List.of()), null);
+        keyring = Keyring.open(new Keyring.Config(key, false, true, true, false, true, List.of()), null);
         Corpus.add(ByteArrays.of(
                 Handshake.MAGIC, new byte[32], (byte) 1, keyring.primary().id(), new byte[32]));
         Corpus.add(ByteArrays.of((byte) 1, (byte) 0, new byte[64]));

@@ -275,6 +275,7 @@ final class IdentitySimulation {
                         new ClusterNotes.Server(disk.raftId, host.nodeId, host.name, host.address),
                         "/my data",
                         host.expect,
+                        /* isAclOmitted= */ true,
                         AutopilotConfig.DEFAULT,
                         FailureTimeouts.DEFAULT,
                         1,
@@ -358,6 +359,7 @@ final class IdentitySimulation {
             case Action.None _, Action.Wait _, Action.Transfer _ -> {
                 return false;
             }
+            case Action.Stop stop -> throw new AssertionError("no simulated server has ACLs: " + stop.reason());
             case Action.ChangeMembers(var changes) -> {
                 var before = new HashSet<>(disk.voters());
                 int count = before.size();

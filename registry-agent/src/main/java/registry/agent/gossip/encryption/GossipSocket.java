@@ -73,7 +73,7 @@ final class GossipSocket extends Socket {
         try {
             // Members use a connection in both directions, so dialing a peer also admits it.
             if (keyring.excludesHost(getInetAddress())) {
-                throw OtherHostRejectedException.byThisNode();
+                throw OtherHostRejectedException.byThisNode(keyring);
             }
             startSession(
                     keyring.sendsPlaintext()
@@ -145,7 +145,7 @@ final class GossipSocket extends Socket {
                         "the peer did not start a gossip session: the connection was a port probe or used another protocol");
             }
             if (sockets.keyring().excludesHost(getInetAddress())) {
-                throw Handshake.rejectOtherHost(super.getOutputStream());
+                throw Handshake.rejectOtherHost(sockets.keyring(), super.getOutputStream());
             }
             if (!Admission.of(sockets.keyring()).admitsToGossip(admitted.key() != null)) {
                 throw new HandshakeRejectedException(

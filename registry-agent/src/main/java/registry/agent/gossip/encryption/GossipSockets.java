@@ -107,7 +107,7 @@ public final class GossipSockets extends DefaultSocketFactory {
             }
             // This comes last, so that a peer that would reject this node can log the attempt.
             if (keyring.excludesHost(address.getAddress())) {
-                throw OtherHostRejectedException.byThisNode();
+                throw OtherHostRejectedException.byThisNode(keyring);
             }
         }
     }

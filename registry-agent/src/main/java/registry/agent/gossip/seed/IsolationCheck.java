@@ -22,8 +22,9 @@ import registry.common.os.HostEnvironment;
 /**
  * Detects an agent that would run cut off from its cluster, because it needs other hosts but
  * {@linkplain Keyring#isOwnHostOnly admits only its own}. An agent needs other hosts if a join entry or a last known
- * member may be on one. The check performs no lookup and writes nothing, so {@code validate} and the agent reach the
- * same result.
+ * member may be on one. A server with ACLs {@linkplain Keyring#excludesAllHosts admits no host}, so for it, every other
+ * agent counts. The check performs no lookup and writes nothing, so {@code validate} and the agent reach the same
+ * result.
  */
 public final class IsolationCheck {
     private final AgentConfig config;
@@ -64,11 +65,7 @@ public final class IsolationCheck {
         try {
             Path keyring = dataDir == null ? null : dataDir.resolve(GossipFiles.KEYRING);
             if (Keyring.wouldBeOwnHostOnly(config.gossip().security(), keyring)) {
-                needForOtherHosts()
-                        .map(need ->
-                                "this agent has no gossip key, so it admits only agents on its own host, but " + need)
-                        .map(OtherHostRejectedException::withRemedies)
-                        .ifPresent(errors);
+                needForExcludedPeers().map(this::error).ifPresent(errors);
             }
         } catch (IOException e) {
             unchecked.accept("encrypt is not set, and this command cannot tell whether the agent needs a gossip key: "
@@ -76,40 +73,76 @@ public final class IsolationCheck {
         }
     }
 
-    private Optional<String> needForOtherHosts() throws IOException {
+    private boolean trustsOwnHost() {
+        return config.gossip().security().trustsOwnHost();
+    }
+
+    private String error(String need) {
+        return trustsOwnHost()
+                ? OtherHostRejectedException.withRemedies(
+                        "this agent has no gossip key, so it admits only agents on its own host, but " + need)
+                : OtherHostRejectedException.withKeyRemedy(
+                        "this server has ACLs and no gossip key, so it admits no other agent, but " + need);
+    }
+
+    private Optional<String> needForExcludedPeers() throws IOException {
         AgentConfig.Gossip gossip = config.gossip();
-        Optional<String> entry = remoteEntry("start_join", gossip.startJoin(), List.of())
-                .or(() -> remoteEntry("retry_join", gossip.retryJoin(), gossip.autoJoin()));
+        Optional<String> entry = excludedEntry("start_join", gossip.startJoin(), List.of())
+                .or(() -> excludedEntry("retry_join", gossip.retryJoin(), gossip.autoJoin()));
         // With verify_incoming, certificates admit the servers of other datacenters.
         if (entry.isEmpty() && !config.rpcTls().verifyIncoming()) {
-            entry = remoteEntry(
+            entry = excludedEntry(
                     "retry_join_wan", config.wan().servers(), config.wan().autoJoin());
         }
-        if (entry.isPresent() || dataDir == null || GossipFiles.listsOnlyOwnHost(dataDir)) {
+        if (entry.isPresent() || dataDir == null || (trustsOwnHost() && GossipFiles.listsOnlyOwnHost(dataDir))) {
             return entry;
         }
-        return remote(GossipFiles.memberAddresses(dataDir, config))
+        return excluded(GossipFiles.memberAddresses(dataDir, config))
                 .findFirst()
                 .map(address -> "its data directory lists a member at " + address);
     }
 
-    private Optional<String> remoteEntry(String key, List<String> addresses, List<AutoJoinEntry> autoJoin) {
-        return Stream.concat(remote(addresses), autoJoin.stream().map(AutoJoinEntry::name))
+    private Optional<String> excludedEntry(String key, List<String> addresses, List<AutoJoinEntry> autoJoin) {
+        return Stream.concat(excluded(addresses), autoJoin.stream().map(AutoJoinEntry::name))
                 .findFirst()
-                .map(entry -> "\"%s\" in %s is not this host's name or IP address".formatted(entry, key));
+                .map(entry -> "\"%s\" in %s is not %s"
+                        .formatted(
+                                entry,
+                                key,
+                                trustsOwnHost() ? "this host's name or IP address" : "this server's address"));
     }
 
-    private Stream<String> remote(Collection<String> addresses) {
-        return addresses.stream().filter(address -> !isOnOwnHost(address));
+    private Stream<String> excluded(Collection<String> addresses) {
+        return addresses.stream().filter(address -> !isAdmitted(address));
     }
 
-    private boolean isOnOwnHost(String address) {
-        HostPort target;
+    private boolean isAdmitted(String address) {
         try {
-            target = HostPort.parse(address, config.ports().serfLan());
+            HostPort target = HostPort.parse(address, config.ports().serfLan());
+            return isOnOwnHost(target) && (trustsOwnHost() || mayBeThisAgent(target));
         } catch (IOException invalidPort) {
             return false;
         }
+    }
+
+    /** Returns whether an address on this host may lead to one of this agent's own ports. */
+    private boolean mayBeThisAgent(HostPort target) {
+        AgentConfig.Ports ports = config.ports();
+        if (!List.of(ports.serfLan(), ports.serfWan(), ports.server()).contains(target.port())) {
+            return false;
+        }
+        if (!IpAddresses.isIp(target.host())) {
+            return true;
+        }
+        InetAddress ip = InetAddress.ofLiteral(target.host());
+        AgentConfig.Addresses own = config.addresses();
+        return ip.isAnyLocalAddress()
+                || Stream.of(own.advertise(), own.bind(), own.serfLan())
+                        .map(InetAddress::ofLiteral)
+                        .anyMatch(each -> each.equals(ip) || each.isAnyLocalAddress());
+    }
+
+    private boolean isOnOwnHost(HostPort target) {
         if (!IpAddresses.isIp(target.host())) {
             return Stream.of(
                             "localhost",

@@ -65,7 +65,7 @@ class GossipSocketsTest {
     }
 
     private static Keyring keyring(String key, IpNetwork... allowed) throws IOException {
-        return Keyring.open(new Keyring.Config(key, true, true, false, false, List.of(allowed)), null);
+        return Keyring.open(new Keyring.Config(key, true, true, true, false, false, List.of(allowed)), null);
     }
 
     /** A member that listens on a loopback port and records each connection that passes the handshake. */

@@ -19,7 +19,7 @@ class KeyringManagerTest {
     @Test
     void retriesRequestWhenMemberDoesNotRespond() throws Exception {
         try (var manager = new KeyringManager(
-                Keyring.open(new Keyring.Config(KEY, true, true, false, true, List.of()), null), "a")) {
+                Keyring.open(new Keyring.Config(KEY, true, true, true, false, true, List.of()), null), "a")) {
             List<KeyringRequest> requests = new ArrayList<>();
             KeyringReport report = manager.run(KeyringOp.LIST, "", Set.of("b"), request -> {
                 requests.add(request);
@@ -36,7 +36,7 @@ class KeyringManagerTest {
     @Test
     void waitsForExpectedMemberWhenAnotherMemberResponds() throws Exception {
         try (var manager = new KeyringManager(
-                Keyring.open(new Keyring.Config(KEY, true, true, false, true, List.of()), null), "a")) {
+                Keyring.open(new Keyring.Config(KEY, true, true, true, false, true, List.of()), null), "a")) {
             var responders = new ArrayDeque<>(List.of("new", "b"));
             KeyringReport report = manager.run(
                     KeyringOp.LIST,

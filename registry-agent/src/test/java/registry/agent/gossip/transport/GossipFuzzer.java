@@ -42,7 +42,7 @@ public final class GossipFuzzer {
 
     public static void fuzzerInitialize() throws IOException {
         String key = Base64.getEncoder().encodeToString(new byte[32]);
-        Keyring keyring = Keyring.open(new Keyring.Config(key, false, true, false, true, List.of()), null);
+        Keyring keyring = Keyring.open(new Keyring.Config(key, false, true, true, false, true, List.of()), null);
         cipher = new DatagramCipher(keyring);
 
         MemberRecord third = TestRecords.member("n3", "::1", 3);

@@ -144,7 +144,7 @@ class GossipTcpTest {
     void sharesConnectionAttemptBetweenWaitingMessages() throws Exception {
         var address = new InetSocketAddress(LOOPBACK, freePort());
         String key = Base64.getEncoder().encodeToString(new byte[32]);
-        var keyring = Keyring.open(new Keyring.Config(key, true, true, false, true, List.of()), null);
+        var keyring = Keyring.open(new Keyring.Config(key, true, true, true, false, true, List.of()), null);
         try (var silent = new ServerSocket(0, 200, LOOPBACK);
                 var node = open(address, keyring, _ -> {})) {
             var peer = new IpAddress(LOOPBACK, silent.getLocalPort());
