@@ -86,7 +86,7 @@ final class KvImportReader {
         if (!isUnsigned && !flags.isNull()) {
             throw mismatch(location + ": flags", flags, "an unsigned 64-bit integer");
         }
-        return flags.numberValue().longValue();
+        return flags.asBigInteger().longValue();
     }
 
     /** Decodes a value. Errors do not quote it, because it may be a secret. */
