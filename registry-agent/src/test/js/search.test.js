@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
-import {matches, metaTerms, withStatus} from '#ui/lib/search.js';
+import {matches, metaTerms, selectsStatus, withStatus} from '#ui/lib/search.js';
 
 const ROW = {
     text: ['Web-1', [['blue'], metaTerms({zone: 'a', rack: ''})], undefined, false],
@@ -34,6 +34,11 @@ test('a qualifier matches the start of its values', () => {
 test('withStatus keeps the other words', () => {
     assert.equal(withStatus('billing is:warning -db', 'critical'), 'billing -db is:critical');
     assert.equal(withStatus('is:down billing'), 'billing');
+});
+
+test('selectsStatus knows the aliases of a status', () => {
+    assert.ok(selectsStatus('web is:down', 'critical') && selectsStatus('web'));
+    assert.ok(!selectsStatus('-is:down', 'critical') && !selectsStatus('is:down'));
 });
 
 test('null metadata has no terms', () => {

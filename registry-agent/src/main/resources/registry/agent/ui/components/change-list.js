@@ -1,61 +1,84 @@
 // The list of recent health changes.
 import {useState} from '../vendor/preact.js';
-import {firstLine, formatDuration, formatTime, nameList, plural} from '../lib/format.js';
+import {changeRows} from '../lib/change-rows.js';
+import {firstLine, formatTime, nameList, plural} from '../lib/format.js';
 import {
     checkLabel,
     describeChange,
-    groupChanges,
     isLeaderlessChange,
     isNodeJoin,
     isRegistrationChange,
     isStateChange,
-    searchableChange,
     showsCheckName,
 } from '../lib/history.js';
 import {html} from '../lib/html.js';
 import {instanceHref} from '../lib/router.js';
-import {matches} from '../lib/search.js';
-import {urgency} from '../lib/status.js';
+import {SERF_HEALTH, urgency} from '../lib/status.js';
+import {query} from '../lib/store.js';
 import {Empty, Pending, Section} from './page.js';
 import {Status} from './status.js';
 import {List} from './table.js';
 import {Link, Name, NodeLink, ServiceLink, Time} from './text.js';
 
+/** The number of joins, failures and returns of nodes to request if the history is cut. */
+const NODE_CHANGES_LIMIT = 20;
+
+/** Returns the parameters of a history query. */
+const parametersOf = path => new URLSearchParams(path.split('?')[1]);
+
+const isCut = path => query(path).data?.length >= Number(parametersOf(path).get('limit'));
+
+function nodeChangesPath(path) {
+    const parameters = parametersOf(path);
+    parameters.delete('elections');
+    parameters.set('check', SERF_HEALTH);
+    parameters.set('limit', NODE_CHANGES_LIMIT);
+    return `/v1/health/history?${parameters}`;
+}
+
+/**
+ * Returns the paths that a page must watch for {@link RecentChanges}. The checks and services of
+ * one node can fill the history's limit, so the failures of nodes then have their own query.
+ */
+export const historyPaths = path => isCut(path) ? [path, nodeChangesPath(path)] : [path];
+
 /**
  * @param {object} props
- * @param {Result} props.result a result of /v1/health/history
- * @param {number} props.limit the number of changes that were requested
+ * @param {string} props.path a query of /v1/health/history that has a limit
  * @param {string} props.search
  * @param {string} [props.title]
  * @param {function(object): boolean} [props.isDimmed] selects the changes to show dimmed
  */
-export function RecentChanges({title = 'Recent changes', result, limit, search, isDimmed}) {
+export function RecentChanges({title = 'Recent changes', path, search, isDimmed}) {
+    const result = query(path);
     const all = result.data ?? [];
-    const changes = all.filter(change => !search || matches(search, searchableChange(change)));
-    const isCut = all.length >= limit;
+    const olderNodeChanges = (query(nodeChangesPath(path)).data ?? [])
+        .filter(change => change.ID < all.at(-1)?.ID && change.From);
+    const rows = changeRows([...all, ...olderNodeChanges], search);
     // The cut may go through the oldest group of instances, and through that of service states.
     const oldest = [true, false].map(is => all.findLast(change => isStateChange(change) === is));
-    const row = ({routine, changes}) => routine
-        ? html`<${RoutineChanges} key=${changes.at(-1).ID} changes=${changes}
-            isCut=${isCut && oldest.some(change => changes.includes(change))}/>`
-        : html`<${Change} key=${changes.at(-1).ID} changes=${changes}
-            dimmed=${isDimmed?.(changes[0])}/>`;
+    const render = row => row.parts
+        ? html`<${CollapsedRow} key=${row.changes.at(-1).ID} ...${row}
+            isCut=${isCut(path) && oldest.some(change => row.changes.includes(change))}/>`
+        : html`<${Change} key=${row.changes.at(-1).ID} ...${row}
+            dimmed=${isDimmed?.(row.changes[0])}/>`;
     const scope = `last ${plural(all.length, 'change')}, since ${formatTime(all.at(-1)?.Time)}`;
-    let content = html`<${List} items=${groupChanges(changes)}>${row}<//>`;
+    let content = html`<${List} items=${rows}>${render}<//>`;
     if (result.data === undefined) {
         content = html`<${Pending} result=${result}/>`;
     } else if (all.length === 0) {
         content = html`<${Empty}>No changes to show.<//>`;
-    } else if (changes.length === 0) {
+    } else if (rows.length === 0) {
         content = html`<${Empty}>Your search has no match in the ${scope}.<//>`;
     }
     return html`
         <${Section} title=${title}>
             ${content}
-            ${isCut && html`
+            ${isCut(path) && html`
                 <p class="footnote">
-                    Only the ${scope}, are ${search ? 'searched' : 'listed'}. The pages of services
-                    and nodes may have older ones.
+                    Only the ${scope}, ${olderNodeChanges.length > 0 && 'and recent node failures '}
+                    are ${search ? 'searched' : 'listed'}. The pages of services and nodes may have
+                    older changes.
                 </p>`}
         <//>`;
 }
@@ -82,54 +105,67 @@ function Subject({change}) {
 }
 
 /**
- * A row for one change, or for consecutive changes of one check. The icon shows the latest status,
+ * A row for one change, or for the changes of one incident. The icon shows the latest status,
  * and the text describes the change with the worst status. The row expands to all changes.
  */
-function Change({changes, dimmed}) {
+function Change({changes, note, dimmed}) {
     const [open, setOpen] = useState(false);
     const [latest] = changes;
     const descriptions = changes.map(describeChange);
     const rank = ({status}) => urgency(status === 'removed' ? 'passing' : status);
     const [worst] = descriptions.toSorted((one, other) => rank(one) - rank(other));
-    const duration = formatDuration(Date.parse(latest.Time) - Date.parse(changes.at(-1).Time));
-    let note = changes.length > 1 && `${changes.length} changes in ${duration}`;
-    if (changes.length === 2 && descriptions[0].status === 'passing') {
-        note = `${worst.status === 'maintenance' ? 'Ended' : 'Recovered'} after ${duration}`;
-    }
     return html`
         <li class="change ${dimmed ? 'dimmed' : ''}">
             <${Time} time=${latest.Time}/>
             <${Status} status=${descriptions[0].status}/>
             <span class="subject"><${Subject} change=${latest}/></span>
             <span class="detail">
-                ${note && html`
+                ${changes.length === 1 && note && html`<span class="tag">${note}</span>${' '}`}
+                ${changes.length > 1 && html`
                     <button type="button" class="tag" aria-expanded=${open}
                         onClick=${() => setOpen(!open)}>${note}</button>${' '}`}
                 <span class=${worst.isOutput ? 'output' : null}>${firstLine(worst.text)}</span>
             </span>
         </li>
-        ${open && html`<li class="routine"><${SingleChanges} changes=${changes}/></li>`}`;
+        ${open && html`
+            <li class="routine">
+                <${Incidents} incidents=${changes.map(change => ({changes: [change]}))}/>
+            </li>`}`;
 }
 
-const SingleChanges = ({changes}) => html`
+const Incidents = ({incidents}) => html`
     <ul class="list">
-        ${changes.map(change => html`<${Change} key=${change.ID} changes=${[change]}/>`)}
+        ${incidents.map(each => html`<${Change} key=${each.changes.at(-1).ID} ...${each}/>`)}
     </ul>`;
 
-/** Registrations, or the same state change of many services, collapsed into one row. */
-function RoutineChanges({changes, isCut}) {
-    const [open, setOpen] = useState(false);
+/** Describes the checks that ran again after their node had returned. */
+function describeRestart(parts) {
+    const waiting = parts.filter(part => part.changes[0].To === 'critical').length;
+    const checks = `${plural(parts.length, 'check')} on ${nameList([parts[0].changes[0].Node])}`;
+    return `${checks} restarted${waiting > 0 ? `, ${waiting} still critical` : ''}`;
+}
+
+/** Describes registrations, or the same state change of many services. */
+function describeRoutine(changes, serviceCount) {
     const registrations = changes.filter(isRegistrationChange);
     const added = registrations.filter(change => change.To).length;
-    const joined = changes.filter(isNodeJoin).length;
-    const names = new Set(changes.map(change => change.ServiceName).filter(Boolean));
     const [latest] = changes;
     const summary = [
-        [isStateChange(latest) ? names.size : 0, 'service', latest.To || 'no longer monitored'],
+        [isStateChange(latest) ? serviceCount : 0, 'service', latest.To || 'no longer monitored'],
         [added, 'instance', 'registered'],
         [registrations.length - added, 'instance', 'deregistered'],
-        [joined, 'node', 'joined'],
+        [changes.filter(isNodeJoin).length, 'node', 'joined'],
     ].filter(([count]) => count > 0).map(([count, noun, verb]) => `${plural(count, noun)} ${verb}`);
+    return summary.join(', ') || `${plural(changes.length, 'new check')} passed`;
+}
+
+/** A row for many similar incidents, which expands to all of them. */
+function CollapsedRow({kind, changes, parts, isCut}) {
+    const [open, setOpen] = useState(false);
+    const names = new Set(changes.map(change => change.ServiceName).filter(Boolean));
+    const [latest] = changes;
+    const summary =
+        kind === 'restart' ? describeRestart(parts) : describeRoutine(changes, names.size);
     const start = formatTime(changes.at(-1).Time);
     return html`
         <li class="routine">
@@ -137,17 +173,14 @@ function RoutineChanges({changes, isCut}) {
                 <summary class="change">
                     <${Time} time=${latest.Time}/>
                     <span class="disclosure"></span>
-                    <span class="subject">
-                        ${isCut && 'At least '}
-                        ${summary.join(', ') || `${plural(changes.length, 'new check')} passed`}
-                    </span>
+                    <span class="subject">${isCut && 'At least '}${summary}</span>
                     <span class="detail">
                         ${start !== formatTime(latest.Time) && html`
                             <span class="tag">Since ${start}</span>${' '}`}
                         ${nameList([...names].sort(), 8)}
                     </span>
                 </summary>
-                ${open && html`<${SingleChanges} changes=${changes}/>`}
+                ${open && html`<${Incidents} incidents=${parts}/>`}
             </details>
         </li>`;
 }

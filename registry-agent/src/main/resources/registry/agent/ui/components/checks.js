@@ -1,6 +1,7 @@
 // Health checks, and the actions that affect them.
 import {url, withoutDotSegments} from '../lib/api.js';
 import {curlCommand, formatTime, longText, sanitize, shellQuote} from '../lib/format.js';
+import {checkLabel} from '../lib/history.js';
 import {html} from '../lib/html.js';
 import {checkOutput, checkStatus, SERF_HEALTH, SERVERS_SERVICE, urgency} from '../lib/status.js';
 import {confirmed} from '../lib/summary.js';
@@ -37,16 +38,17 @@ function Check({check, isAgentDown}) {
         check.Timeout && `timeout ${check.Timeout}`,
         check.Notes !== output && check.Notes,
     ];
+    // A node's problem shows the estimated start of its failure, which precedes the detection.
+    const since = check.CheckID === SERF_HEALTH && status === 'critical'
+        ? `detected at ${formatTime(check.Since)}`
+        : html`for <${Age} time=${check.Since}/>, since ${formatTime(check.Since)}`;
     return html`
         <details class="check card" open=${status !== 'passing'}>
             <summary>
                 <span class="disclosure"></span>
-                <b><${Name} text=${check.Name}/></b>
+                <b><${Name} text=${checkLabel(check) || check.Name}/></b>
                 <${Status} status=${shown} labeled/>
-                ${check.Since && shown === status && html`
-                    <small>
-                        for <${Age} time=${check.Since}/>, since ${formatTime(check.Since)}
-                    </small>`}
+                ${check.Since && shown === status && html`<small>${since}</small>`}
             </summary>
             ${output && html`<pre tabindex="0">${longText(output)}</pre>`}
             <div class="check-footer">

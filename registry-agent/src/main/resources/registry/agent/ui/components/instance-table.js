@@ -6,7 +6,7 @@ import {matches} from '../lib/search.js';
 import {checkOutput, checkStatus} from '../lib/status.js';
 import {instanceStatus} from '../lib/summary.js';
 import {statusColumn, Table} from './table.js';
-import {Age, Link, NodeLink, ServiceLink, Tags} from './text.js';
+import {Age, Link, NodeLink, OutputAge, ServiceLink, Tags} from './text.js';
 
 /** Returns the check that caused an instance's status: the first to fail or the last to pass. */
 function decisiveCheck(checks, status) {
@@ -25,11 +25,14 @@ function toRow({Node, Service, Checks}) {
 const sinceOf = row => decisiveCheck(row.checks, row.status)?.Since;
 
 /** A critical check matters more than the reason for maintenance, as after a failed deployment. */
-const outputOf = ({checks, status}) =>
-    checkOutput(decisiveCheck(checks, 'critical') ?? {})
-    || checkOutput(decisiveCheck(checks, status) ?? {});
+const checkWithOutput = ({checks, status}) => status !== 'passing' && ['critical', status]
+    .map(each => decisiveCheck(checks, each))
+    .find(check => check && checkOutput(check));
 
-const shownOutput = row => row.status !== 'passing' && firstLine(outputOf(row));
+const shownOutput = row => firstLine(checkOutput(checkWithOutput(row) || {}));
+
+const outputCell = row => checkWithOutput(row)
+    && html`${shownOutput(row)} <${OutputAge} check=${checkWithOutput(row)}/>`;
 
 function searchable(row, onNode) {
     const {node, service: {ID, Service, Tags}, status, address} = row;
@@ -81,7 +84,7 @@ const columns = onNode => [
         label: 'Check output',
         class: 'output wide-cell',
         width: '6fr',
-        cell: shownOutput,
+        cell: outputCell,
     },
 ];
 

@@ -21,7 +21,7 @@ import {DocsLink} from './docs.js';
 import {Section} from './page.js';
 import {Status} from './status.js';
 import {List} from './table.js';
-import {Age, Link, Name} from './text.js';
+import {Age, Link, Name, OutputAge} from './text.js';
 
 const MAX_VISIBLE_EFFECTS = 20;
 
@@ -138,7 +138,8 @@ function Causes({problem}) {
         return html`
             <p class="cause">
                 <${Link} href=${href} text=${text}/>${' '}
-                <span class="output">${firstLine(describeCause(cause, problem))}</span>
+                <span class="output">${firstLine(describeCause(cause, problem))}</span>${' '}
+                ${!cause.Changes && html`<${OutputAge} check=${cause}/>`}
             </p>`;
     };
     // The only cause of an unreachable node would repeat the title.

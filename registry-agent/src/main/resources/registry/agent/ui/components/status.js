@@ -2,7 +2,7 @@
 import {url} from '../lib/api.js';
 import {capitalize, formatNumber} from '../lib/format.js';
 import {html} from '../lib/html.js';
-import {withStatus} from '../lib/search.js';
+import {selectsStatus, withStatus} from '../lib/search.js';
 import {STATUSES} from '../lib/status.js';
 
 function shapeOf(status) {
@@ -33,8 +33,7 @@ export const Status = ({status, labeled}) => html`
 export function StatusFilter({rowsFor, search, href}) {
     const rows = rowsFor(withStatus(search));
     const groups = Map.groupBy(rows, row => row.status);
-    const isCurrent = status => withStatus(search, status).split(' ').sort().join()
-        === search.trim().split(/\s+/).sort().join();
+    const isCurrent = status => selectsStatus(search, status);
     const link = (status, label, count = 0) => {
         const query = withStatus(search, status);
         return html`

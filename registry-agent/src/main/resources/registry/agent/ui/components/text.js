@@ -2,6 +2,8 @@
 import {formatDuration, formatFullTime, formatTime, isKnownTime, sanitize} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {nodeHref, serviceHref} from '../lib/router.js';
+import {isMaintenanceCheck, isSilent, SERF_HEALTH} from '../lib/status.js';
+import {displayedTime} from '../lib/store.js';
 
 /** Untrusted text, isolated so that it cannot change the direction of the text around it. */
 export const Name = ({text}) => html`<bdi>${sanitize(text)}</bdi>`;
@@ -31,6 +33,19 @@ export function Age({time, fallback = null}) {
     if (!isKnownTime(time)) {
         return fallback;
     }
-    const age = formatDuration(Date.now() - Date.parse(time));
+    const age = formatDuration(displayedTime() - Date.parse(time));
     return html`<time datetime=${time} title=${formatFullTime(time)}>${age}</time>`;
+}
+
+const DELAYED_OUTPUT =
+    'While a check keeps its status, its agent sends new output only every check_update_interval.';
+
+/** The maximum age of a check's output. Only a change of status updates the output immediately. */
+export function OutputAge({check}) {
+    const isResult = check.Output && check.CheckID !== SERF_HEALTH
+        && !isMaintenanceCheck(check.CheckID) && !isSilent(check);
+    return isResult && isKnownTime(check.Since) ? html`
+        <small class="output-age" title=${DELAYED_OUTPUT}>
+            (output up to ${formatDuration(displayedTime() - Date.parse(check.Since))} old)
+        </small>` : null;
 }

@@ -9,18 +9,24 @@ import {
     HOUR,
     MINUTE,
 } from '../lib/format.js';
+import {isElection, isLeaderlessChange, isStateChange} from '../lib/history.js';
+import {html} from '../lib/html.js';
 import {
-    isElection,
-    isLeaderlessChange,
-    isStateChange,
+    instancePeriods,
     leaderlessPeriods,
     markUnknown,
+    nodePeriods,
     statePeriods,
-    statusPeriods,
-} from '../lib/history.js';
-import {html} from '../lib/html.js';
+} from '../lib/periods.js';
 import {mostUrgent, urgency} from '../lib/status.js';
-import {hasNoLeader, healthSummary, lastLeaderContact} from '../lib/store.js';
+import {
+    displayedTime,
+    hasNoLeader,
+    healthSummary,
+    isPaused,
+    lastLeaderContact,
+    staleDataError,
+} from '../lib/store.js';
 import {Section} from './page.js';
 import {Name} from './text.js';
 
@@ -43,20 +49,15 @@ const MIN_BAR_PERCENT = 0.3;
  * @property {boolean} [isMain] whether the lane summarizes the others
  */
 
-/**
- * Returns a lane for the combined status of some checks.
- *
- * @param {object[]} changes the changes that affect the lane, newest first
- * @param {object[]} [checks] the current checks; undefined for a deregistered instance
- * @returns {Lane}
- */
-export const checkLane = (label, changes, checks) => ({
-    label,
-    periodsUntil: now => statusPeriods(
-        changes.filter(change => !isElection(change) && !isLeaderlessChange(change)),
-        checks,
-        now,
-    ),
+/** Returns the changes of checks and instances. */
+export const catalogChanges = history => history
+    .filter(change => !isElection(change) && !isLeaderlessChange(change) && !isStateChange(change));
+
+/** @returns {Lane} a lane for the combined status of a node's own checks */
+export const nodeLane = (history, checks) => ({
+    label: 'Node checks',
+    isMain: true,
+    periodsUntil: now => nodePeriods(catalogChanges(history), checks, now),
 });
 
 /**
@@ -86,15 +87,16 @@ export const serviceLane = (history, instances) => ({
  */
 export function instanceLanes(entries, history, labelOf) {
     const instances = new Map();
-    const add = (node, id, checks) => instances.set(`${node}\n${id}`, {node, id, checks});
+    const add = (node, id, instance) => instances.set(`${node}\n${id}`, {node, id, instance});
     history.filter(change => change.ServiceID)
         .forEach(change => add(change.Node, change.ServiceID));
-    entries.forEach(entry => add(entry.Node.Node, entry.Service.ID, entry.Checks));
-    const changesByNode = Map.groupBy(history, change => change.Node);
-    return [...instances.values()].map(({node, id, checks}) => {
+    entries.forEach(({Node, Service, Checks}) => add(Node.Node, Service.ID, {...Service, Checks}));
+    const changesByNode = Map.groupBy(catalogChanges(history), change => change.Node);
+    return [...instances.values()].map(({node, id, instance}) => {
         const changes = (changesByNode.get(node) ?? [])
             .filter(change => !change.ServiceID || change.ServiceID === id);
-        return checkLane(labelOf(id, node), changes, checks);
+        const periodsUntil = now => instancePeriods(changes, instance, now);
+        return {label: labelOf(id, node), periodsUntil};
     });
 }
 
@@ -104,15 +106,18 @@ function initialRange(history, now) {
     return RANGES.find(range => range > age) ?? RANGES.at(-1);
 }
 
-/** Returns the periods without a leader, including the current one, which is not recorded yet. */
+/** Returns the recorded periods without a leader, and the time since the updates have failed. */
 function unknownPeriods(history, now) {
     const recorded = leaderlessPeriods(history);
+    const text = 'Unknown, because this page was not updated';
     if (!hasNoLeader()) {
-        return recorded;
+        const error = staleDataError();
+        return error ? [{start: error.since, end: now, text}, ...recorded] : recorded;
     }
     const since = healthSummary().Problems.find(problem => problem.Kind === 'no_leader')?.Since;
     const times = [since, history[0]?.Time].map(time => Date.parse(time) || 0);
-    return [{start: Math.max(lastLeaderContact(), ...times), end: now}, ...recorded];
+    const current = {start: Math.max(lastLeaderContact(), ...times), end: now};
+    return [healthSummary().disconnected ? {...current, text} : current, ...recorded];
 }
 
 /** Returns the lanes that have a period after `start`: the main lane, and then failures first. */
@@ -134,7 +139,7 @@ function visibleLanes(lanes, unknown, start, now) {
  */
 export function Timeline({history, lanes}) {
     const [selectedRange, setRange] = useState();
-    const now = Date.now();
+    const now = displayedTime();
     if (lanes.every(lane => lane.periodsUntil(now).length === 0)) {
         return null;
     }
@@ -162,8 +167,8 @@ export function Timeline({history, lanes}) {
                     <${Elections} elections=${elections} axis=${axis}/>`}
                 <${Ticks} axis=${axis}/>
             </div>
-            ${unknown.length > 0 && html`
-                <p class="footnote">Gray bars: health is unknown, because there was no leader.</p>`}
+            ${visible.some(lane => lane.periods.some(({status}) => status === 'unknown')) && html`
+                <p class="footnote">Gray bars: health is unknown. Each tooltip says why.</p>`}
             ${visible.length > MAX_LANES && html`
                 <p class="footnote">Showing ${MAX_LANES} of ${visible.length}, failures first.</p>`}
             ${knownSince > axis.start && html`
@@ -209,5 +214,5 @@ const Ticks = ({axis: {start, range}}) => html`
     <div class="ticks">
         ${[0, 1, 2].map(third =>
             html`<span>${formatTick(start + range * third / 3, range)}</span>`)}
-        <span>Now</span>
+        <span>${isPaused() ? 'Paused' : 'Now'}</span>
     </div>`;

@@ -2,9 +2,9 @@
 import {useState} from '../vendor/preact.js';
 import {formatAddress, formatTime, plural, sanitize} from '../lib/format.js';
 import {
+    backendState,
     backendStatus,
     haproxyReports,
-    impairedService,
     isUnavailable,
     reportStatus,
 } from '../lib/haproxy-reports.js';
@@ -57,6 +57,7 @@ const reportedName = ({Node, Service}) => `${Node.Node}/${Service.ID}`;
 function targetsOf(backend, entries) {
     const weightOf = server => server.state === 'up' ? server.weight : 0;
     const totalWeight = backend.servers.reduce((sum, server) => sum + weightOf(server), 0);
+    const excluded = new Set(backend.excluded);
     const targets = new Map();
     const add = (name, address, state, {reason, share = 0}) => {
         const description = backend.failingServers.includes(name)
@@ -73,9 +74,10 @@ function targetsOf(backend, entries) {
         const {Node, Service} = entry;
         const name = reportedName(entry);
         const status = combinedStatus(entry.Checks);
-        if (!targets.has(name) && status !== 'passing') {
+        if (!targets.has(name) && excluded.has(name)) {
             const address = formatAddress(Service.Address || Node.Address, Service.Port);
-            targets.set(name, {name, address, status, share: 0, label: `Excluded: ${status}`});
+            const label = status === 'passing' ? 'Not in use' : `Excluded: ${status}`;
+            targets.set(name, {name, address, status: confirmed(status), share: 0, label});
         }
         if (targets.has(name)) {
             targets.get(name).href = instanceHref(Service.Service, Node.Node, Service.ID);
@@ -90,7 +92,8 @@ export function describeBackend(backend) {
     const {up, instances, backup} = backend;
     if (up > 0) {
         // The report does not count the instances that their checks exclude.
-        return impairedService(backend)
+        const state = backendState(backend);
+        return state?.Healthy < state?.Instances
             ? `${plural(up, 'instance')} up`
             : `${up} of ${plural(instances, 'instance')} up`;
     }

@@ -41,6 +41,7 @@ const REPORT_TEMPLATE = {
         omittedDifferences: 0,
         routes: [{frontend: '', bind: [''], hosts: [''], paths: ['']}],
         servers: [{instance: '', address: '', state: '', weight: 0}],
+        excluded: [''],
         detailsOmitted: false,
     }],
 };
@@ -121,10 +122,23 @@ export const isUnavailable = ({up, backup}) => up === 0 && !backup;
 
 export const differsFromCatalog = ({differences, stale}) => differences.length > 0 || stale;
 
-/** Returns the state of a backend's service if some of its instances are not passing. */
-export function impairedService({service, datacenter}) {
-    const state = datacenter ? undefined : serviceState(service);
-    return state?.Healthy < state?.Instances ? state : undefined;
+/** Returns whether a backend selects any of the unhealthy instances of its service. */
+export function selectsUnhealthy({servers, excluded, drained, detailsOmitted}, state) {
+    const selected = new Set([...servers.map(server => server.instance), ...excluded]);
+    const unhealthy = new Set(state.Causes
+        .flatMap(({Node, Instances}) => Instances.map(id => `${Node}/${id}`)));
+    // The summary lists a limited number of causes.
+    const hasUnlisted = unhealthy.size < state.Instances - state.Healthy;
+    return detailsOmitted || !selected.isDisjointFrom(unhealthy)
+        || (hasUnlisted && excluded.length + drained > 0);
+}
+
+/** Returns the state of a backend's service, unless only instances of other backends cause it. */
+export function backendState(backend) {
+    const state = backend.datacenter ? undefined : serviceState(backend.service);
+    const hasOwnFailure = backend.up === 0 || backend.failedPercent > 0
+        || differsFromCatalog(backend);
+    return state && (hasOwnFailure || selectsUnhealthy(backend, state)) ? state : undefined;
 }
 
 /**
@@ -132,9 +146,9 @@ export function impairedService({service, datacenter}) {
  * report only shows whether this backend takes part in it.
  */
 export function backendStatus(backend) {
-    const {node, service, datacenter, up, failedPercent} = backend;
+    const {node, service, up, failedPercent} = backend;
     const status = confirmed(mostUrgent([
-        datacenter ? 'passing' : problemStatus(serviceState(service)),
+        problemStatus(backendState(backend)),
         worstStatus(problemsOf('haproxy', node).filter(problem => affects(problem, service))),
     ]));
     if (up === 0 || failedPercent > 0 || differsFromCatalog(backend)) {

@@ -11,7 +11,7 @@
  * @property {Terms} text what the row shows. A word matches any part of it.
  * @property {Terms} [labels] what the UI writes in many rows. Only a whole word matches it, so that
  *     "pass" finds the service "passport" and not every passing service.
- * @property {string} [is] the row's status, which is also a label
+ * @property {Terms} [is] the row's status, which is also a label
  * @property {Terms} [tag]
  * @property {Terms} [node]
  */
@@ -37,7 +37,8 @@ const wordsOf = search => search.split(/\s+/).filter(Boolean);
  */
 function hasWord(word, {text, labels, is, tag, node}) {
     const [, qualifier, value] = /^(is|tag|node):(.*)/.exec(word) ?? [];
-    const qualified = {is: [is, STATUS_ALIASES.get(is ?? '')], tag, node}[qualifier];
+    const statuses = flatten(is).map(status => [status, STATUS_ALIASES.get(status)]);
+    const qualified = {is: statuses, tag, node}[qualifier];
     return flatten(text).some(term => term.includes(word))
         || flatten([labels, is]).some(label => label.split(/[\s,:()]+/).includes(word))
         || (qualified !== undefined && flatten(qualified).some(term => term.startsWith(value)));
@@ -62,6 +63,19 @@ export const withStatus = (search, status) => [
     ...wordsOf(search).filter(word => !/^-?is:/i.test(word)),
     ...(status ? [`is:${status}`] : []),
 ].join(' ');
+
+/**
+ * Returns whether a query filters by exactly this status.
+ *
+ * @param {string} search
+ * @param {string} [status] undefined for no filter
+ */
+export function selectsStatus(search, status) {
+    const filter = wordsOf(search.toLowerCase()).filter(word => /^-?is:/.test(word)).join(' ');
+    return status
+        ? [status, STATUS_ALIASES.get(status)].some(name => filter === `is:${name}`)
+        : !filter;
+}
 
 /**
  * Returns the non-empty entries of service or node metadata as "key=value".

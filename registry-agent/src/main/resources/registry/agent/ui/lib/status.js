@@ -27,6 +27,10 @@ export const isMaintenanceCheck = checkId =>
 export const isSilent = ({Status, Output}) => Status === 'critical'
     && Output === 'No result yet. The check is new, or a restart or outage has interrupted it.';
 
+/** Returns whether a check or change only awaits a result after its node has returned. */
+export const isOutdated = ({Output}) => Output
+    === 'The node has failed, left or rebooted since the last result. Waiting for a new result.';
+
 /** The catalog accepts any string as a status. An unknown one counts as a warning. */
 export const countedAs = status => ['passing', 'critical'].includes(status) ? status : 'warning';
 

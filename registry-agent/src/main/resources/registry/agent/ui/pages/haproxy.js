@@ -1,6 +1,7 @@
 // The status that each registry-haproxy process reports.
 import {formatTime, plural} from '../lib/format.js';
 import {
+    backendState,
     backendStatus,
     differsFromCatalog,
     HAPROXY_REPORTS,
@@ -12,7 +13,7 @@ import {html} from '../lib/html.js';
 import {deleteKeyCommand, kvTransaction} from '../lib/kv.js';
 import {matches} from '../lib/search.js';
 import {hasNoLeader, query} from '../lib/store.js';
-import {problemsOf, serviceState} from '../lib/summary.js';
+import {problemsOf} from '../lib/summary.js';
 import {Action} from '../components/action.js';
 import {DocsLink} from '../components/docs.js';
 import {Empty, ListResult, Notice, PageHeader, Section} from '../components/page.js';
@@ -96,8 +97,8 @@ function RunningReport({report, search}) {
 
 /** Lists the service's problem, the failing servers, and the differences from the catalog. */
 function backendDetails(backend) {
-    const {service, datacenter, stale, failingServers, differences, omittedDifferences} = backend;
-    const state = !datacenter && serviceState(service);
+    const {stale, failingServers, differences, omittedDifferences} = backend;
+    const state = backendState(backend);
     const lines = [
         state && `${state.Title}: ${state.Detail}`,
         stale && 'The catalog has no healthy instance, so HAProxy keeps the last known instances',

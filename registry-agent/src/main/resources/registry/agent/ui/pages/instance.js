@@ -1,24 +1,21 @@
 // One service instance: its checks, properties and history.
 import {formatAddress} from '../lib/format.js';
-import {
-    isRegistrationChange,
-    limitPassingDurations,
-    markUnknown,
-} from '../lib/history.js';
+import {checkLabel, limitPassingDurations} from '../lib/history.js';
 import {html} from '../lib/html.js';
+import {instancePeriods, markUnknown} from '../lib/periods.js';
 import {SERF_HEALTH} from '../lib/status.js';
 import {query} from '../lib/store.js';
 import {instanceStatus, serviceKey} from '../lib/summary.js';
-import {RecentChanges} from '../components/change-list.js';
+import {historyPaths, RecentChanges} from '../components/change-list.js';
 import {CheckList, MaintenanceAction} from '../components/checks.js';
 import {NotFound, PageHeader, Properties} from '../components/page.js';
 import {NodeLink, ServiceLink, Tags} from '../components/text.js';
-import {checkLane, HISTORY_LIMIT, Timeline} from '../components/timeline.js';
+import {catalogChanges, Timeline} from '../components/timeline.js';
 import {nodeHistoryPath, nodePath} from './node.js';
 
 export const instancePage = {
     title: ({params: [, node, id]}) => `${id} on ${node}`,
-    watches: ({params: [, node]}) => [nodePath(node), nodeHistoryPath(node)],
+    watches: ({params: [, node]}) => [nodePath(node), ...historyPaths(nodeHistoryPath(node))],
     View: Instance,
 };
 
@@ -30,7 +27,8 @@ function Instance({params: [service, node, id], search}) {
     const affectsInstance = checkOrChange =>
         !checkOrChange.ServiceID || checkOrChange.ServiceID === id;
     const checks = instance ? result.data.Checks.filter(affectsInstance) : [];
-    const changes = (history.data ?? []).filter(affectsInstance);
+    const changes = catalogChanges(history.data ?? []).filter(affectsInstance);
+    const lanes = checkLanes(instance && {...instance, Checks: checks}, changes);
     const breadcrumbs = [
         html`<a href="#/services">Services</a>`,
         html`<${ServiceLink} name=${service}/>`,
@@ -45,27 +43,28 @@ function Instance({params: [service, node, id], search}) {
             ? html`<${InstanceProperties} instance=${instance} node=${result.data}/>`
             : html`<${NotFound} result=${result} item="instance"/>`}
         <${CheckList} checks=${limitPassingDurations(checks, history.data)}/>
-        ${history.data && html`
-            <${Timeline} history=${history.data} lanes=${checkLanes(checks, changes)}/>`}
-        <${RecentChanges} title="Recent changes on this node" result=${history} search=${search}
-            limit=${HISTORY_LIMIT} isDimmed=${change => !affectsInstance(change)}/>`;
+        ${history.data && html`<${Timeline} history=${history.data} lanes=${lanes}/>`}
+        <${RecentChanges} title="Recent changes on this node" path=${nodeHistoryPath(node)}
+            search=${search} isDimmed=${change => !affectsInstance(change)}/>`;
 }
 
-/** Returns a lane for each check. While the agent is unreachable, its checks report nothing. */
-function checkLanes(checks, changes) {
-    const laneOf = check => checkLane(
-        check.Name,
-        changes.filter(change => isRegistrationChange(change) || change.CheckID === check.CheckID),
-        [check],
-    );
-    const agentCheck = checks.find(check => check.CheckID === SERF_HEALTH);
-    const outagesUntil = now => laneOf(agentCheck).periodsUntil(now)
+/**
+ * Returns a lane for each current or former check. While the agent is unreachable, its checks
+ * report nothing.
+ */
+function checkLanes(instance, changes) {
+    const labels = new Map([...changes.toReversed(), ...instance?.Checks ?? []]
+        .filter(check => check.CheckID)
+        .map(check => [check.CheckID, checkLabel(check) || check.Name]));
+    const periodsOf = (checkId, now) => instancePeriods(changes, instance, now, checkId);
+    const outagesUntil = now => periodsOf(SERF_HEALTH, now)
         .filter(period => period.status === 'critical')
         .map(period => ({...period, text: 'Unknown, because the agent was unreachable'}));
-    return checks.map(check => !agentCheck || check === agentCheck ? laneOf(check) : {
-        label: check.Name,
-        periodsUntil: now => markUnknown(laneOf(check).periodsUntil(now), outagesUntil(now)),
-    });
+    return [...labels].map(([id, label]) => ({
+        label,
+        periodsUntil: now =>
+            markUnknown(periodsOf(id, now), id === SERF_HEALTH ? [] : outagesUntil(now)),
+    }));
 }
 
 const InstanceProperties = ({instance, node}) => html`

@@ -1,19 +1,20 @@
 // One node: its checks, service instances and history.
 import {getJson, request, url} from '../lib/api.js';
-import {curlCommand, shellArgument, shellQuote} from '../lib/format.js';
+import {curlCommand, nameList, shellArgument, shellQuote} from '../lib/format.js';
 import {limitPassingDurations} from '../lib/history.js';
 import {html} from '../lib/html.js';
+import {areAclsEnabled} from '../lib/identity.js';
 import {SERF_HEALTH} from '../lib/status.js';
 import {hasNoLeader, query} from '../lib/store.js';
 import {nodeProblems, nodeStatus, problemsInvolving, serverState} from '../lib/summary.js';
 import {Action} from '../components/action.js';
-import {RecentChanges} from '../components/change-list.js';
+import {historyPaths, RecentChanges} from '../components/change-list.js';
 import {CheckList, MaintenanceAction} from '../components/checks.js';
 import {InstanceTable} from '../components/instance-table.js';
 import {ListResult, NotFound, PageHeader, Properties, Section} from '../components/page.js';
 import {ProblemSection} from '../components/problem.js';
 import {Name} from '../components/text.js';
-import {checkLane, HISTORY_LIMIT, instanceLanes, Timeline} from '../components/timeline.js';
+import {HISTORY_LIMIT, instanceLanes, nodeLane, Timeline} from '../components/timeline.js';
 
 /** Returns the API path for reading a node together with its services and checks. */
 export const nodePath = name => url`/v1/internal/ui/node/${name}`;
@@ -23,7 +24,7 @@ export const nodeHistoryPath = name =>
 
 export const nodePage = {
     title: ({params: [name]}) => name,
-    watches: ({params: [name]}) => [nodePath(name), nodeHistoryPath(name)],
+    watches: ({params: [name]}) => [nodePath(name), ...historyPaths(nodeHistoryPath(name))],
     View: Node,
 };
 
@@ -43,14 +44,14 @@ function Node({params: [requestedName], search}) {
             breadcrumbs=${[html`<a href="#/nodes">Nodes</a>`]}>
             ${node && html`
                 <${MaintenanceAction} node=${name} checks=${checks}/>
-                <${RemoveNodeAction} name=${name} checks=${checks}/>`}
+                <${RemoveNodeAction} name=${name} checks=${checks} instances=${node.Services}/>`}
         <//>
         <${ProblemSection} problems=${problems}/>
         ${node
             ? html`<${NodeDetails} result=${result} checks=${checks} history=${history.data}
                 search=${search}/>`
             : html`<${NotFound} result=${result} item="node"/>`}
-        <${RecentChanges} result=${history} limit=${HISTORY_LIMIT} search=${search}/>`;
+        <${RecentChanges} path=${nodeHistoryPath(requestedName)} search=${search}/>`;
 }
 
 function NodeDetails({result, checks, history, search}) {
@@ -62,7 +63,7 @@ function NodeDetails({result, checks, history, search}) {
         Checks: allChecks.filter(check => !check.ServiceID || check.ServiceID === Service.ID),
     }));
     const lanes = history && [
-        checkLane('Node checks', history.filter(change => !change.ServiceID), checks),
+        nodeLane(history, checks),
         ...instanceLanes(entries, history, id => id),
     ];
     const properties =
@@ -82,7 +83,7 @@ function NodeDetails({result, checks, history, search}) {
 const agentCheckIn = checks => checks.find(check => check.CheckID === SERF_HEALTH);
 
 /** Removes a node whose agent has failed, or an external node, which has no agent. */
-function RemoveNodeAction({name, checks}) {
+function RemoveNodeAction({name, checks, instances}) {
     const agentCheck = agentCheckIn(checks);
     if (agentCheck?.Status === 'passing' || hasNoLeader()) {
         return null;
@@ -102,10 +103,14 @@ function RemoveNodeAction({name, checks}) {
     const command = () => agentCheck
         ? `registry force-leave -prune ${shellArgument(name)}`
         : curlCommand('/v1/catalog/deregister', '-X PUT -d', shellQuote(body));
+    const services = [...new Set(instances.map(instance => instance.Service))];
     return html`
         <${Action} label="Remove node" destructive run=${run} command=${command}>
             Removes <b><${Name} text=${name}/></b> with its services and checks from the catalog,
-            and invalidates its sessions.
+            and invalidates its sessions, which releases or deletes their locked keys.
+            ${services.length > 0 && html`
+                ${' '}This removes its instances of <bdi>${nameList(services, 20)}</bdi>.`}
+            ${areAclsEnabled() && ' Services that ACLs hide from you are removed too.'}
             ${serverState(name) && ' The server is also removed from the Raft configuration.'}
             ${agentCheck && ' The node is registered again if its agent rejoins the cluster.'}
         <//>`;

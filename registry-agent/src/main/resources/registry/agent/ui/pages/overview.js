@@ -21,7 +21,7 @@ import {
     serverStates,
     serviceStates,
 } from '../lib/summary.js';
-import {RecentChanges} from '../components/change-list.js';
+import {historyPaths, RecentChanges} from '../components/change-list.js';
 import {Copyable} from '../components/copy.js';
 import {DocsLink} from '../components/docs.js';
 import {DATACENTERS} from '../components/layout.js';
@@ -38,7 +38,8 @@ const leaderPath = datacenter => url`/v1/status/leader?dc=${datacenter}`;
 
 export const overviewPage = {
     title: () => 'Overview',
-    watches: ({search}) => [historyPath(search), FAILING_NODE_CHECKS, HAPROXY_REPORTS],
+    watches: ({search}) =>
+        [...historyPaths(historyPath(search)), FAILING_NODE_CHECKS, HAPROXY_REPORTS],
     polls: () => otherDatacenters().map(leaderPath),
     View: Overview,
 };
@@ -60,8 +61,7 @@ function Overview({search}) {
             ${isEmpty && html`<${GettingStarted}/>`}
             <${Problems} problems=${summary.Problems} search=${search}/>
         </div>
-        <${RecentChanges} result=${query(historyPath(search))} limit=${historyLimit(search)}
-            search=${search}/>`;
+        <${RecentChanges} path=${historyPath(search)} search=${search}/>`;
 }
 
 // If the state is unknown, problems may exist that the token cannot see, so the headline must not

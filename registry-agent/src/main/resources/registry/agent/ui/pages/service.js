@@ -8,7 +8,7 @@ import {html} from '../lib/html.js';
 import {combinedStatus, SERVERS_SERVICE} from '../lib/status.js';
 import {query} from '../lib/store.js';
 import {problemsAffecting, serviceHealth, serviceState} from '../lib/summary.js';
-import {RecentChanges} from '../components/change-list.js';
+import {historyPaths, RecentChanges} from '../components/change-list.js';
 import {Copyable} from '../components/copy.js';
 import {InstanceTable} from '../components/instance-table.js';
 import {ListResult, PageHeader, Section} from '../components/page.js';
@@ -23,7 +23,8 @@ const historyPath = name =>
 
 export const servicePage = {
     title: ({params: [name]}) => name,
-    watches: ({params: [name]}) => [instancesPath(name), historyPath(name), HAPROXY_REPORTS],
+    watches: ({params: [name]}) =>
+        [instancesPath(name), ...historyPaths(historyPath(name)), HAPROXY_REPORTS],
     View: Service,
 };
 
@@ -50,7 +51,7 @@ function Service({params: [name], search}) {
         <${Traffic} service=${name} entries=${entries}/>
         ${history.data && html`
             <${ServiceTimeline} name=${name} history=${history.data} entries=${entries}/>`}
-        <${RecentChanges} result=${history} limit=${HISTORY_LIMIT} search=${search}/>
+        <${RecentChanges} path=${historyPath(name)} search=${search}/>
         <${Section} title="Command line">
             <div class="commands">
                 ${commands(name).map(command => html`<${Copyable} text=${command}/>`)}

@@ -40,8 +40,10 @@ export function matchingServices(search) {
         const {Name, InstanceCount, ChecksWarning, ChecksCritical} = service;
         const health = serviceHealth(Name, InstanceCount, ChecksWarning + ChecksCritical === 0);
         return {...service, state: serviceState(Name), ...health};
-    }).filter(({Name, Tags, Nodes, status, detail}) =>
-        matches(search, {text: [Name, Tags], labels: detail, is: status, tag: Tags, node: Nodes}));
+    }).filter(({Name, Tags, Nodes, status, detail}) => {
+        const labels = [detail, Name === SERVERS_SERVICE && 'built-in'];
+        return matches(search, {text: [Name, Tags], labels, is: status, tag: Tags, node: Nodes});
+    });
 }
 
 const COLUMNS = [

@@ -1,0 +1,24 @@
+import './browser-globals.js';
+import assert from 'node:assert/strict';
+import {test} from 'node:test';
+import {selectsUnhealthy} from '#ui/lib/haproxy-reports.js';
+
+const BACKEND = {servers: [{instance: 'n1/a'}], excluded: [], drained: 0, detailsOmitted: false};
+
+/** Returns the state of a service whose only listed cause affects the given instance. */
+const stateWith = (id, Healthy = 3) =>
+    ({Instances: 4, Healthy, Causes: [{Node: 'n1', Instances: [id]}]});
+
+test('a backend is affected only by the instances that it serves or excludes', () => {
+    const backend = {...BACKEND, excluded: ['n1/b']};
+    assert.deepEqual(
+        ['a', 'b', 'c'].map(id => selectsUnhealthy(backend, stateWith(id))),
+        [true, true, false],
+    );
+});
+
+test('a backend can be affected by what the summary or its report omits', () => {
+    assert.ok(!selectsUnhealthy(BACKEND, stateWith('c', 2)));
+    assert.ok(selectsUnhealthy({...BACKEND, excluded: ['n1/b']}, stateWith('c', 2)));
+    assert.ok(selectsUnhealthy({...BACKEND, servers: [], detailsOmitted: true}, stateWith('c')));
+});
