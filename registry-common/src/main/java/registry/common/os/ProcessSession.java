@@ -1,8 +1,11 @@
 package registry.common.os;
 
 import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import java.io.File;
+import java.io.FileInputStream;
+import java.io.IOException;
 import java.lang.invoke.MethodHandle;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,15 +21,48 @@ import java.util.Objects;
 record ProcessSession(long leaderPid) {
     private static final MethodHandle GETSID = Libc.function("getsid", JAVA_INT, JAVA_INT);
 
+    /** The number of process IDs up to which testing each of them is cheaper than listing {@code /proc}. */
+    private static final int MAX_TESTED_PIDS = 100;
+
     /** Returns whether any member has not exited. Zombies stay forever in a container without an init process. */
     boolean isRunning() {
         // A scan can miss a member that forks and exits. The test of the group is atomic.
         boolean hasGroup = Signal.NULL.send(-leaderPid);
+        if (!hasGroup && !mayHaveMembers()) {
+            return false;
+        }
         List<ProcessHandle> members = members();
         if (members.isEmpty()) {
             return hasGroup;
         }
         return members.stream().anyMatch(Survivors::isRunning) || !members.equals(members());
+    }
+
+    /**
+     * Tests the IDs that Linux has assigned since the leader's, which are few after a typical script check. This misses
+     * a member only if the IDs have wrapped around, and have just passed the leader's again.
+     */
+    private boolean mayHaveMembers() {
+        long lastPid = lastPid();
+        if (lastPid < leaderPid || lastPid > leaderPid + MAX_TESTED_PIDS) {
+            return true;
+        }
+        for (int pid = (int) leaderPid; pid <= lastPid; pid++) {
+            if (sessionOf(pid) == leaderPid) {
+                return true;
+            }
+        }
+        // A member may have forked and exited meanwhile.
+        return lastPid() != lastPid;
+    }
+
+    /** Returns the most recently assigned process ID, or -1 if the kernel does not report it. See pid_namespaces(7). */
+    private static long lastPid() {
+        try (var file = new FileInputStream("/proc/sys/kernel/ns_last_pid")) {
+            return Long.parseLong(new String(file.readNBytes(16), US_ASCII).strip());
+        } catch (IOException | NumberFormatException e) {
+            return -1;
+        }
     }
 
     /** Sends SIGKILL to all members, and returns those that had not been reaped immediately afterward. */
@@ -41,7 +77,7 @@ record ProcessSession(long leaderPid) {
     /** Returns the members that {@code /proc} shows, including zombies. */
     List<ProcessHandle> members() {
         List<ProcessHandle> members = new ArrayList<>();
-        // This runs after every script check, and ProcessHandle.allProcesses would read a file for each process.
+        // ProcessHandle.allProcesses would read a file for each process.
         for (String name : Objects.requireNonNullElse(new File("/proc").list(), new String[0])) {
             if (Character.isDigit(name.charAt(0)) && sessionOf(Integer.parseInt(name)) == leaderPid) {
                 ProcessHandle.of(Integer.parseInt(name)).ifPresent(members::add);
