@@ -633,6 +633,45 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/HealthSummary'}
         '403': {$ref: '#/components/responses/AclForbidden'}
+  /v1/health/haproxy/{service}:
+    parameters:
+      - name: service
+        in: path
+        required: true
+        description: Name of the service.
+        schema: {type: string}
+    get:
+      operationId: healthHaproxy
+      tags: [health]
+      summary: Read the state of an instance in HAProxy
+      description: |-
+        Not in Consul. Returns the state of one instance in each backend that an HAProxy of this datacenter reports for
+        the service. `registry maint -haproxy` polls this endpoint. The request never blocks.
+
+        Required ACL: `service:read`, and `node:read` on the instance's node.
+      parameters:
+        - $ref: '#/components/parameters/dc'
+        - $ref: '#/components/parameters/consistent'
+        - $ref: '#/components/parameters/pretty'
+        - name: node
+          in: query
+          required: true
+          description: Node of the instance.
+          schema: {type: string}
+        - name: instance
+          in: query
+          required: true
+          description: ID of the instance.
+          schema: {type: string}
+      responses:
+        '200':
+          description: The backends. The list is empty if no report names the service.
+          content:
+            application/json:
+              schema: {type: array, items: {$ref: '#/components/schemas/BackendStatus'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '500': {$ref: '#/components/responses/ServerError'}
   /v1/health/dismiss/{id}:
     parameters:
       - name: id
@@ -1298,6 +1337,33 @@ paths:
         '403': {$ref: '#/components/responses/AclForbidden'}
         '404': {$ref: '#/components/responses/NotFound'}
         '500': {$ref: '#/components/responses/ServerError'}
+  /v1/agent/service/recheck/{id}:
+    parameters:
+      - $ref: '#/components/parameters/service_id'
+    put:
+      operationId: agentServiceRecheck
+      tags: [agent]
+      summary: Check a local service again
+      description: |-
+        Not in Consul. Runs the checks of an instance, and lists those that have not passed in a run that started after
+        the first request. Repeat the request with `since` until the list is empty. It then repeats a failed run, at
+        most once a second. A TTL check needs a new update, and an alias check need only pass.
+
+        Required ACL: `service:write`.
+      parameters:
+        - name: since
+          in: query
+          description: The `Since` of the first response.
+          schema: {type: string}
+      responses:
+        '200':
+          description: The checks that have yet to pass.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Recheck'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '403': {$ref: '#/components/responses/AclForbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
   /v1/agent/health/service/id/{id}:
     parameters:
       - $ref: '#/components/parameters/service_id'
@@ -4694,6 +4760,22 @@ components:
         The overall health of the cluster, or the severity of one problem. `unknown` means that no problem was found,
         but the token cannot read all data.
       enum: [down, flapping, degraded, maintenance, unknown, healthy]
+    BackendStatus:
+      type: object
+      description: The state of an instance in one HAProxy backend.
+      properties:
+        Node: {type: string, description: Node of the HAProxy. Empty if it is unknown or the token cannot read it.}
+        Backend: {type: string, description: Name of the backend. Empty if the report does not say whether there is one.}
+        State:
+          type: string
+          enum: [stopped, silent, incomplete, unsupported, outdated, draining, drained, pending, ready]
+          description: An instance in maintenance is `draining` while it has a connection or can get one, and then `drained`. Any other is `ready` if it passes its checks, and is up in HAProxy or would get no traffic from the backend. Otherwise it is `pending`. The other values mean that the HAProxy has `stopped` or is `silent`, or that its report is too large (`incomplete`), is from an older version (`unsupported`) or predates the instance's last change (`outdated`).
+    Recheck:
+      type: object
+      description: The progress of checking an instance again.
+      properties:
+        Since: {type: string, description: An opaque value for the `since` parameter of the next request.}
+        Pending: {type: array, items: {type: string}, description: IDs of the checks that have yet to pass.}
     HealthChange:
       type: object
       description: One entry of the health history.

@@ -14,6 +14,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import registry.api.json.Json;
 import registry.api.json.LowercaseEnums;
+import registry.api.json.Strings;
 import tools.jackson.databind.PropertyNamingStrategies.LowerCamelCaseStrategy;
 import tools.jackson.databind.annotation.JsonNaming;
 
@@ -24,6 +25,7 @@ import tools.jackson.databind.annotation.JsonNaming;
  * @param node the node of the controller. Like {@code reportedAt}, it is set only in the KV store.
  * @param stopped whether this is the final report of a process that stopped normally
  * @param problemBackend the key of the backend whose lack of a server is the {@code problem}
+ * @param omittedServices the number of backends that did not fit in the KV store
  */
 @JsonNaming(LowerCamelCaseStrategy.class)
 public record HaproxyReport(
@@ -47,9 +49,17 @@ public record HaproxyReport(
         @Nullable String statsPage,
         List<String> unpublishedServices,
         Map<String, Instant> expiringCertificates,
-        List<Backend> services) {
+        List<Backend> services,
+        @JsonInclude(JsonInclude.Include.NON_DEFAULT) int omittedServices) {
     /** The KV prefix of the reports. The node and the data directory follow it. */
     public static final String KV_PREFIX = "registry-haproxy/";
+
+    private static final int MAX_INSTANCE_NAME_LENGTH = 80;
+
+    /** Returns the name under which a report lists an instance. */
+    public static String instanceName(String node, String serviceId) {
+        return Strings.escape(node + "/" + serviceId, MAX_INSTANCE_NAME_LENGTH);
+    }
 
     /** Returns the report in a KV entry, or empty if another client has written something else. */
     static Optional<HaproxyReport> of(KvPair pair) {
@@ -124,6 +134,7 @@ public record HaproxyReport(
         public List<String> unpublishedServices = List.of();
         public Map<String, Instant> expiringCertificates = Map.of();
         public List<Backend> services = List.of();
+        public int omittedServices;
 
         private Builder() {}
 
@@ -149,6 +160,7 @@ public record HaproxyReport(
             unpublishedServices = report.unpublishedServices;
             expiringCertificates = report.expiringCertificates;
             services = report.services;
+            omittedServices = report.omittedServices;
         }
 
         private HaproxyReport build() {
@@ -173,7 +185,8 @@ public record HaproxyReport(
                     statsPage,
                     unpublishedServices,
                     expiringCertificates,
-                    services);
+                    services,
+                    omittedServices);
         }
     }
 
@@ -190,6 +203,7 @@ public record HaproxyReport(
      *     expire.
      * @param excluded the instances that the backend selects, but that are unhealthy or are standbys of a single
      *     writer. Each has the form {@code NODE/ID}.
+     * @param applied null if the report is from an older version of registry-haproxy
      */
     @JsonNaming(LowerCamelCaseStrategy.class)
     public record Backend(
@@ -219,7 +233,8 @@ public record HaproxyReport(
             List<Difference> differences,
             List<Server> servers,
             @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> excluded,
-            List<Route> routes) {
+            List<Route> routes,
+            @Nullable Applied applied) {
         public Backend {
             failureImpact = Objects.requireNonNullElse(failureImpact, Impact.NONE);
         }
@@ -261,6 +276,14 @@ public record HaproxyReport(
         }
 
         public Backend withoutLastResponse() {
+            return copy(/* lastResponseAt= */ null, applied);
+        }
+
+        public Backend withApplied(Applied applied) {
+            return copy(lastResponseAt, applied);
+        }
+
+        private Backend copy(@Nullable Instant lastResponseAt, @Nullable Applied applied) {
             return new Backend(
                     key,
                     service,
@@ -271,7 +294,7 @@ public record HaproxyReport(
                     drained,
                     skipped,
                     stale,
-                    /* lastResponseAt= */ null,
+                    lastResponseAt,
                     error,
                     queryFailingSince,
                     unresolvedHosts,
@@ -288,7 +311,8 @@ public record HaproxyReport(
                     differences,
                     servers,
                     excluded,
-                    routes);
+                    routes,
+                    applied);
         }
 
         /** Creates a backend by applying {@code initializer} to a builder with default values. */
@@ -327,6 +351,7 @@ public record HaproxyReport(
             public List<Server> servers = List.of();
             public List<String> excluded = List.of();
             public List<Route> routes = List.of();
+            public @Nullable Applied applied;
 
             private Builder() {}
 
@@ -358,8 +383,44 @@ public record HaproxyReport(
                         differences,
                         servers,
                         excluded,
-                        routes);
+                        routes,
+                        applied);
             }
+        }
+    }
+
+    /**
+     * How far HAProxy has followed the catalog for one backend. Each list holds {@linkplain #instanceName names}, or
+     * {@link #ANY}.
+     *
+     * @param index the index of the health query to which the lists refer, or 0 if there is none
+     * @param busy the instances that should get no traffic, but have a connection or can still get one
+     * @param pending the instances that should get traffic, but are not up
+     */
+    @JsonNaming(LowerCamelCaseStrategy.class)
+    public record Applied(
+            long index,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> busy,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> pending) {
+        public static final Applied NONE = new Applied(0, List.of(), List.of());
+
+        /** Stands for every instance, if a server's instance is unknown or a list would be too long. */
+        public static final String ANY = "*";
+
+        public boolean isBusy(String instance) {
+            return lists(busy, instance);
+        }
+
+        public boolean isPending(String instance) {
+            return lists(pending, instance);
+        }
+
+        private static boolean lists(List<String> names, String instance) {
+            return names.stream().anyMatch(name -> name.equals(ANY) || name.equalsIgnoreCase(instance));
+        }
+
+        public Applied withoutIndex() {
+            return new Applied(0, busy, pending);
         }
     }
 

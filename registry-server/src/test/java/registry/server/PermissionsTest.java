@@ -153,6 +153,7 @@ class PermissionsTest {
         for (String mesh : List.of("catalog/connect/", "health/connect/", "health/ingress/")) {
             all.add(reads("GET /v1/" + mesh, "web", "", List.of()));
         }
+        all.add(reads("GET /v1/health/haproxy/", "web", "", both, "node=node1", "instance=web"));
         all.add(reads("GET /v1/health/history", "", "web", both));
         all.add(reads(HealthSummaryEndpoint.SUMMARY.name(), "", "web is healthy", both, "service=web"));
         all.add(reads("GET /v1/internal/ui/nodes", "", "node1", List.of(N)));

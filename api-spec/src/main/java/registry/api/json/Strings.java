@@ -21,6 +21,34 @@ public final class Strings {
         return text.substring(0, splitsPair ? maxLength - 1 : maxLength);
     }
 
+    /**
+     * Returns at most {@code maxLength} leading characters, with backslashes and everything other than printable ASCII
+     * written as Java escapes. Truncated text is followed by its original length.
+     */
+    public static String escape(String text, int maxLength) {
+        var out = new StringBuilder();
+        for (int i = 0; i < text.length() && i < maxLength; i++) {
+            char c = text.charAt(i);
+            switch (c) {
+                case '\n' -> out.append("\\n");
+                case '\r' -> out.append("\\r");
+                case '\t' -> out.append("\\t");
+                case '\\' -> out.append("\\\\");
+                default -> {
+                    if (c >= ' ' && c < 127) {
+                        out.append(c);
+                    } else {
+                        out.append(String.format("\\u%04x", (int) c));
+                    }
+                }
+            }
+        }
+        if (text.length() > maxLength) {
+            out.append("… (").append(text.length()).append(" characters)");
+        }
+        return out.toString();
+    }
+
     /** Returns the longest prefix of whole characters that takes at most {@code maxBytes} in UTF-8. */
     public static String truncateUtf8(String text, int maxBytes) {
         if ((long) text.length() * MAX_UTF8_BYTES_PER_CHAR <= maxBytes) {

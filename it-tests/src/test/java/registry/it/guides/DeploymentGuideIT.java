@@ -4,24 +4,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static registry.it.guides.GuideSite.eventually;
 
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse.BodyHandlers;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.StringJoiner;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import registry.api.BackendStatus;
+import registry.api.json.Json;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Certificates;
 import registry.it.fixture.Cluster;
@@ -32,7 +31,7 @@ import registry.it.fixture.Ports;
 import registry.it.fixture.SteadyLoad;
 import registry.testsupport.RequiresPrograms;
 
-/** Registers the service {@code web} with the same instance ID on two hosts, and deploys it with the guide's script. */
+/** Registers the service {@code web} with the same instance ID on two hosts, and deploys it with a script. */
 @ExtendWith(NodeLogs.class)
 @Execution(ExecutionMode.CONCURRENT)
 @RequiresPrograms("curl")
@@ -41,13 +40,25 @@ final class DeploymentGuideIT {
     private static final String MAINTENANCE = "/v1/agent/service/maintenance/web?reason=disk&enable=";
     private static final String SHORT_WAIT = "3s";
 
+    /** A script without {@code -haproxy}, as a site without a load balancer needs it. */
+    private static final String SCRIPT_WITH_PAUSES = """
+            set -e
+            registry maint -enable -service=web -reason=deploy.sh -wait=1m -min-passing=1
+            sleep 35
+            systemctl restart web
+            sleep 20
+            curl -fsS --max-time 10 --noproxy '*' -o /dev/null http://localhost:8080/
+            registry maint -disable -service=web -reason=deploy.sh -wait=1m
+            """;
+
     private final Map<Node, WebApplication> applications = new LinkedHashMap<>();
-    private final List<Node> restarts = new ArrayList<>();
+    private final List<Node> restarts = new CopyOnWriteArrayList<>();
+    private String script = SCRIPT_WITH_PAUSES;
     private GuideOperator operator;
     private Node server;
     private Node client;
     private String token;
-    private boolean isVersionHealthy = true;
+    private volatile boolean isVersionHealthy = true;
 
     /** The variables with which the script connects to the agent, in addition to the operator's. */
     private String connection = "";
@@ -108,51 +119,128 @@ final class DeploymentGuideIT {
         }
     }
 
-    /** The script's fixed delays suffice only if the host keeps up. */
     @Test
-    @Tag("soak")
     @RequiresPrograms("haproxy")
-    void loopOverHostsLosesNoRequest(@TempDir Path directory) throws Exception {
+    void scriptWaitsForEachLoadBalancerAndLosesNoRequest(@TempDir Path directory) throws Exception {
         try (var site = new GuideSite(Cluster.of(1).clients(1));
                 var first = new WebApplication();
                 var second = new WebApplication()) {
             install(site, first, second);
-            int port = Ports.free();
-            Path config = Files.writeString(
-                    directory.resolve("lb.yaml"), """
-                    agents: [http://%s]
-                    token: %s
-                    data_dir: data
-                    haproxy: {config: haproxy.cfg, socket: admin.sock}
-                    services: {web: {bind: "127.0.0.1:%d", mode: http, check: {path: /}}}
-                    """.formatted(server.agent().http(), token, port));
-            Process balancer = Launcher.startRegistryHaproxy(config, directory.resolve("log"));
-            try {
-                eventually()
-                        .until(() -> operator.trySh(server, "curl -f 127.0.0.1:" + port)
-                                        .exit()
-                                == 0);
-                try (var load = new SteadyLoad(port, 50);
-                        var http = HttpClient.newHttpClient()) {
-                    var slow = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + "/slow"))
-                            .version(HttpClient.Version.HTTP_1_1)
-                            .build();
-                    for (Node host : List.of(server, client)) {
-                        // Enough requests that both instances receive one.
-                        var responses = Stream.generate(() -> http.sendAsync(slow, BodyHandlers.discarding()))
-                                .limit(10)
-                                .toList();
-                        assertDeploys(host);
-                        assertThat(responses).allMatch(each -> each.join().statusCode() == 200);
-                    }
+            script = operator.follow("deployments.md", "Perform a rolling deployment")
+                    .block("#!/bin/sh");
+            assertThat(script).doesNotContain("sleep");
+            assertNotRestarted(client, "no HAProxy reports a backend for web");
+
+            // The backend "canary" selects no instance, so a deployment changes only the index in its report.
+            try (var plain = new WebBalancer(
+                            server,
+                            server,
+                            directory.resolve("plain"),
+                            "drain: 10m",
+                            "canary: {service: web, tags: canary}");
+                    var sticky = new WebBalancer(
+                            server,
+                            client,
+                            directory.resolve("sticky"),
+                            "drain: 3s, backend: [cookie SRV insert indirect nocache dynamic, dynamic-cookie-key test]",
+                            "")) {
+                eventually().until(() -> backendStates(server).equals(List.of("ready", "ready", "ready")));
+                eventually().until(() -> backendStates(client).equals(List.of("ready", "ready", "ready")));
+                try (var load = new SteadyLoad(plain.port, 20);
+                        var stickyClient = sticky.startStickyClient(first)) {
+                    deployDuringLongRequestAndWebSocket(server, plain, sticky, /* reloads= */ false);
+                    deployDuringLongRequestAndWebSocket(client, plain, sticky, /* reloads= */ true);
                     load.stop();
                     assertThat(load.failures()).isEmpty();
+                    assertThat(stickyClient.statuses).containsExactly(200);
                 }
-            } finally {
-                balancer.destroy();
-                balancer.waitFor();
+                failedVersionStaysInMaintenance(second);
+                loadBalancerThatDiesDuringDrainFailsTheScript(sticky);
             }
         }
+    }
+
+    /** With {@code reloads}, the request is in an old worker. */
+    private void deployDuringLongRequestAndWebSocket(Node host, WebBalancer plain, WebBalancer sticky, boolean reloads)
+            throws Exception {
+        WebApplication application = applications.get(host);
+        try (Socket request = plain.open(application, WebApplication.HELD_PATH);
+                Socket webSocket = sticky.open(application, WebApplication.WEB_SOCKET_PATH)) {
+            if (reloads) {
+                plain.reloadHaproxy();
+            }
+            var deployment = new FutureTask<Void>(() -> {
+                assertDeploys(host);
+                return null;
+            });
+            Thread.ofVirtual().start(deployment);
+            // HAProxy closes the WebSocket when the drain time has passed.
+            assertThat(WebBalancer.readToEnd(webSocket)).startsWith("HTTP/1.1 101");
+            eventually().until(() -> backendStates(host).equals(List.of("drained", "drained", "draining")));
+            assertThat(restarts).isEmpty();
+
+            application.releaseHeldRequests();
+            assertThat(WebBalancer.readToEnd(request)).startsWith("HTTP/1.1 200");
+            deployment.get();
+            assertThat(backendStates(host)).containsOnly("ready");
+        }
+    }
+
+    /** The checks still show the results of the old version. */
+    private void failedVersionStaysInMaintenance(WebApplication application) throws Exception {
+        String definition = """
+                {"Name": "web", "Address": "127.0.0.1", "Port": %d, "Checks": [
+                  {"CheckID": "service:web", "HTTP": "http://%s/", "Interval": "1h", "Status": "passing"},
+                  {"CheckID": "heartbeat", "TTL": "1h", "Status": "passing"}]}
+                """.formatted(application.port(), application.address());
+        assertThat(client.sendAs(token, "PUT", "/v1/agent/service/register", definition)
+                        .isOk())
+                .isTrue();
+        // Only the last command is meant to time out.
+        String complete = script;
+        script = complete.replace("-wait=1m -haproxy -min", "-wait=60s -haproxy -min");
+        operator.onRestartWeb(host -> {
+            restarts.add(host);
+            application.isHealthy = isVersionHealthy;
+        });
+
+        isVersionHealthy = false;
+        assertLeftInMaintenance(application, "check service:web ");
+        script = complete;
+        isVersionHealthy = true;
+        var deployment = new FutureTask<>(() -> deploy(client, application, "1m"));
+        Thread.ofVirtual().start(deployment);
+        eventually().until(() -> !criticalChecks(client).contains("service:web"));
+        assertThat(isInMaintenance(client)).isTrue();
+        eventually()
+                .until(() ->
+                        client.send("PUT", "/v1/agent/check/pass/heartbeat", "").isOk() && deployment.isDone());
+        assertThat(deployment.get().exit()).as(deployment.get().out()).isZero();
+    }
+
+    private void loadBalancerThatDiesDuringDrainFailsTheScript(WebBalancer sticky) throws Exception {
+        try (Socket _ = sticky.open(applications.get(server), WebApplication.HELD_PATH)) {
+            // The signal keeps the drain from ending before the controller dies.
+            sticky.pauseController();
+            var deployment = new FutureTask<>(() -> deploy(server, applications.get(server), SHORT_WAIT));
+            Thread.ofVirtual().start(deployment);
+            eventually().until(() -> isInMaintenance(server) || deployment.isDone());
+            sticky.close();
+
+            assertThat(deployment.get().out()).contains("HAProxy on c1", "Maintenance is disabled again");
+            assertThat(restarts).isEmpty();
+            assertThat(isInMaintenance(server)).isFalse();
+        }
+    }
+
+    /** Returns the state of a host's instance in each backend, in alphabetical order. */
+    private List<String> backendStates(Node host) throws Exception {
+        byte[] json = server.get("/v1/health/haproxy/web?instance=web&node=" + host.name())
+                .body();
+        return Stream.of(Json.read(json, BackendStatus[].class))
+                .map(each -> each.state().jsonValue())
+                .sorted()
+                .toList();
     }
 
     private void install(GuideSite site, WebApplication onServer, WebApplication onClient) throws Exception {
@@ -224,8 +312,6 @@ final class DeploymentGuideIT {
     }
 
     private Launcher.Result deploy(Node host, WebApplication probed, String wait) throws Exception {
-        String script = operator.follow("deployments.md", "Perform a rolling deployment")
-                .block("#!/bin/sh");
         operator.fillIn("localhost:8080", probed.address());
         operator.fillIn("-wait=1m", "-wait=" + wait);
         Files.writeString(host.agent().directory().resolve("deploy.sh"), operator.localize(host, script));

@@ -62,10 +62,11 @@ final class OperatingGuidesIT {
     }
 
     private void deploy() throws Exception {
+        // This site has no HAProxy.
+        operator.fillIn(" -haproxy", "");
         try (var deploy = operator.follow(DEPLOYMENTS, "Perform a rolling deployment")) {
             for (Node host : site.webHosts()) {
                 WebApplication application = site.application(host);
-                operator.fillIn("localhost:8080", application.address());
                 OperatedSite.writeScript(host, "deploy", operator.localize(host, deploy.block("#!/bin/sh")));
                 operator.onRestartWeb(node -> {
                     site.awaitPassing(node, false);

@@ -138,6 +138,40 @@ class CheckSchedulerTest {
         assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.critical("3\n"));
     }
 
+    @Test
+    void recheckIgnoresRunThatStartedEarlier() throws Exception {
+        Path gate = dir.resolve("gate");
+        // Only the first run passes, and it ends after the timestamp.
+        String script = "echo run >>%1$s; until [ -e %2$s ]; do sleep 0.05; done; [ $(wc -l <%1$s) = 1 ]"
+                .formatted(dir.resolve("runs"), gate);
+        CheckScheduler.Job job = start(Checks.script("a", MINUTE, script), CRITICAL, results::add);
+        awaitRuns(1);
+        long since = scheduler.timestamp();
+        Files.createFile(gate);
+        assertThat(results.poll(WAKEUP_SECONDS, SECONDS)).isEqualTo(CheckResult.passing(""));
+
+        awaitWakeUp().until(() -> {
+            assertThat(job.recheck(since)).isFalse();
+            return results.size() >= 2;
+        });
+    }
+
+    @Test
+    void recheckWaitsForSuccessThresholdAndEndsWithSuppressedFailure() throws Exception {
+        Path exit = Files.writeString(dir.resolve("exit"), "0");
+        long since = scheduler.timestamp();
+        CheckScheduler.Job job = start(countingCheck(exit, 2, 0, 100), PASSING, results::add);
+        awaitRuns(1);
+        assertThat(job.recheck(since)).isFalse();
+        job.runNow();
+        awaitWakeUp().until(() -> job.recheck(since));
+
+        Files.writeString(exit, "2");
+        job.runNow();
+        awaitWakeUp().until(() -> !job.recheck(since));
+        assertThat(results).hasSize(1);
+    }
+
     /** Returns a script check whose output is the number of times that it has run. */
     private CheckDefinition countingCheck(Path exit, int successes, int warnings, int failures) {
         String script = "echo run >>%1$s; wc -l <%1$s; exit $(cat %2$s)";

@@ -20,6 +20,7 @@ import registry.agent.config.AgentConfig;
 import registry.agent.config.TestConfigs;
 import registry.agent.gossip.keyring.KeyringReport;
 import registry.api.Member;
+import registry.api.Recheck;
 import registry.api.json.Json;
 import registry.rpc.ApiResponse;
 import tools.jackson.databind.JsonNode;
@@ -88,6 +89,31 @@ class AgentRoutesTest {
         assertThat(put("/v1/agent/check/register", standalone).status()).isEqualTo(400);
         assertThat(put("/v1/agent/service/maintenance/web?enable=true").status())
                 .isEqualTo(200);
+    }
+
+    @Test
+    void recheckNeedsNewPassingUpdateOfTtlCheckOnly() throws IOException {
+        register("{'Name': 'db'}");
+        register("{'Name': 'web', 'Checks': [{'CheckID': 'ttl', 'TTL': '1m'}, {'AliasService': 'db'}]}");
+        put("/v1/agent/check/pass/ttl");
+        put("/v1/agent/service/maintenance/web?enable=true");
+
+        Recheck first = recheck("");
+        assertThat(first.pending()).containsExactly("ttl");
+        register("{'Name': 'web', 'Checks': [{'CheckID': 'ttl', 'TTL': '1m'}, {'AliasService': 'db'}]}");
+        assertThat(recheck(first.since())).isEqualTo(first);
+        put("/v1/agent/check/warn/ttl");
+        assertThat(recheck(first.since())).isEqualTo(first);
+        put("/v1/agent/check/pass/ttl");
+        assertThat(recheck(first.since()).pending()).isEmpty();
+
+        assertThat(recheck("").pending()).containsExactly("ttl");
+        assertThat(put("/v1/agent/service/recheck/web?since=x").status()).isEqualTo(400);
+        assertThat(put("/v1/agent/service/recheck/other").status()).isEqualTo(404);
+    }
+
+    private Recheck recheck(String since) throws IOException {
+        return Json.read(put("/v1/agent/service/recheck/web?since=" + since).body(), Recheck.class);
     }
 
     @Test

@@ -96,6 +96,7 @@ class RoutePermissionsTest {
             GET|/v1/health/history|/v1/health/history|"web"|node:node1:read service:web:read|
             PUT|/v1/health/dismiss/|/v1/health/dismiss/node:x|-|operator::write|
             GET|/v1/health/summary|/v1/health/summary?service=web|"web"|node:node1:read service:web:read|
+            GET|/v1/health/haproxy/|/v1/health/haproxy/web?node=node1&instance=web|-|node:node1:read service:web:read|
             GET|/v1/health/connect/|/v1/health/connect/web|-||
             GET|/v1/health/ingress/|/v1/health/ingress/web|-||
             GET|/v1/internal/ui/nodes|/v1/internal/ui/nodes|web-check|node:node1:read service:web:read|
@@ -204,6 +205,7 @@ class RoutePermissionsTest {
             PUT|/v1/agent/service/register|/v1/agent/service/register|-|service:db:write node:n1:write|{"ID":"second","Name":"db","Checks":[{"CheckID":"e","TTL":"1h"},{"CheckID":"taken","TTL":"1h"}]}
             PUT|/v1/agent/service/maintenance/|/v1/agent/service/maintenance/second?enable=true|-|service:db:write|
             PUT|/v1/agent/service/deregister/|/v1/agent/service/deregister/second|-|service:db:write|
+            PUT|/v1/agent/service/recheck/|/v1/agent/service/recheck/second|-|service:db:write|
             PUT|/v1/agent/service/maintenance/|/v1/agent/service/maintenance/api?enable=false|-|service:api:write|
             PUT|/v1/agent/service/deregister/|/v1/agent/service/deregister/api|-|service:api:write|
             GET|/v1/agent/checks|/v1/agent/checks|service:api|service:api:read|

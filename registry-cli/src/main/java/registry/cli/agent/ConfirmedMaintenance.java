@@ -9,14 +9,18 @@ import java.util.concurrent.CompletionException;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.AgentService;
+import registry.api.BackendStatus;
+import registry.api.ErrorTexts;
 import registry.api.HealthCheck;
 import registry.api.HealthSummary;
 import registry.api.Node;
+import registry.api.Recheck;
 import registry.api.ServiceEntry;
 import registry.api.duration.GoDuration;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
 import registry.cli.terminal.GracefulShutdown;
+import registry.cli.terminal.Terminal;
 import registry.common.cli.Flags;
 import registry.common.client.RegistryClient.Response;
 import registry.common.client.UrlQuery;
@@ -25,8 +29,9 @@ import registry.common.task.Clock;
 import registry.server.health.summary.RejectedRegistrations;
 
 /**
- * {@code maint} with {@code -wait} or {@code -min-passing}: a change of an instance's maintenance mode that succeeds
- * only when the catalog confirms it. The agent alone also accepts a change that it cannot send to the servers.
+ * {@code maint} with {@code -wait}, {@code -min-passing} or {@code -haproxy}: a change of an instance's maintenance
+ * mode that succeeds only when the catalog confirms it. The agent alone also accepts a change that it cannot send to
+ * the servers.
  *
  * <ol>
  *   <li>Read the instance from the agent. Fail if its node is in maintenance, or if it is in maintenance for another
@@ -39,6 +44,9 @@ import registry.server.health.summary.RejectedRegistrations;
  *       sees the other. Both may fail.
  *   <li>If one of steps 3 to 5 fails or is interrupted, undo the change. This needs only the agent, and no quorum.
  * </ol>
+ *
+ * <p>With {@code -haproxy}, step 1 requires a report that names the service, and step 4 also waits for each backend.
+ * Before it ends the maintenance, the command waits until the instance's checks have passed again.
  */
 final class ConfirmedMaintenance {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
@@ -49,6 +57,7 @@ final class ConfirmedMaintenance {
     /** Allows for the request in progress, and for the two requests of the undo. */
     private static final Duration SHUTDOWN_TIMEOUT = REQUEST_TIMEOUT.multipliedBy(3);
 
+    private final Terminal terminal;
     private final AgentConnection agent;
     private final String errorPrefix;
     private final Clock clock = Clock.SYSTEM;
@@ -57,6 +66,15 @@ final class ConfirmedMaintenance {
     private final String reason;
     private final Duration timeout;
     private final int minPassing;
+    private final boolean awaitsHaproxy;
+
+    /** The start of the first wait. All waits share the timeout. */
+    private @Nullable Long waitStartNanos;
+
+    /** The value of {@link Recheck#since}, or an empty string before the first response. */
+    private String recheckSince = "";
+
+    private String lastProgress = "";
 
     /** The agent's node, once a check has named it. That check may be the maintenance that this command ends. */
     private @Nullable String knownNode;
@@ -73,8 +91,14 @@ final class ConfirmedMaintenance {
         }
     }
 
+    /** One poll, which throws a {@link CommandException} until its condition holds. */
+    private interface Attempt {
+        LocalInstance run() throws InterruptedException;
+    }
+
     /** Validates the flags, and sends no request. */
-    ConfirmedMaintenance(Flags flags, AgentConnection agent, String errorPrefix) {
+    ConfirmedMaintenance(Flags flags, Terminal terminal, AgentConnection agent, String errorPrefix) {
+        this.terminal = terminal;
         this.agent = agent;
         this.errorPrefix = errorPrefix;
         enable = flags.isOn("enable");
@@ -82,14 +106,15 @@ final class ConfirmedMaintenance {
         reason = flags.get("reason");
         timeout = flags.duration("wait", "1m");
         minPassing = flags.number("min-passing", 0, 0);
+        awaitsHaproxy = flags.isOn("haproxy");
         if (id.isEmpty() || reason.isEmpty()) {
-            throw CommandException.usageError("-wait and -min-passing require -service and -reason");
+            throw CommandException.usageError("-wait, -min-passing and -haproxy require -service and -reason");
         }
         if (!enable && flags.isGiven("min-passing")) {
             throw CommandException.usageError("-min-passing requires -enable");
         }
         if (flags.isOn("stale")) {
-            throw CommandException.usageError("-wait and -min-passing cannot be combined with -stale");
+            throw CommandException.usageError("-wait, -min-passing and -haproxy cannot be combined with -stale");
         }
     }
 
@@ -133,9 +158,12 @@ final class ConfirmedMaintenance {
         if (isChange) {
             requireOthersPassing(instance);
         }
+        if (awaitsHaproxy) {
+            prepare(instance);
+        }
         try {
             setMaintenance(enable);
-            LocalInstance confirmed = awaitCatalog();
+            LocalInstance confirmed = await(this::confirm);
             if (isChange) {
                 requireOthersPassing(confirmed);
             }
@@ -166,18 +194,64 @@ final class ConfirmedMaintenance {
         }
     }
 
-    /** Returns the agent's view of the instance at the time of the confirmation. */
-    private LocalInstance awaitCatalog() throws InterruptedException {
-        long startNanos = clock.nanos();
+    /** Fails early if a backend can never confirm the change. Before a return, waits for new check results. */
+    private void prepare(LocalInstance instance) throws InterruptedException {
+        try {
+            for (BackendStatus backend : readBackends(instance)) {
+                if (backend.state() == BackendStatus.State.UNSUPPORTED) {
+                    throw failure(backend);
+                }
+            }
+            if (!enable) {
+                var _ = await(this::recheck);
+            }
+        } catch (CommandException | InterruptedException e) {
+            throw withNote(e, "Maintenance is still " + describe(hasOwnMaintenance(instance.checks())) + ".");
+        }
+    }
+
+    private LocalInstance recheck() throws InterruptedException {
+        var query = new UrlQuery().addIfNotEmpty("since", recheckSince);
+        Response response = send("PUT", UrlQuery.path("/v1/agent/service/recheck/", id), query);
+        Recheck recheck = decode(agent.requireOk(errorPrefix, response).body(), Recheck.class);
+        recheckSince = recheck.since();
+        LocalInstance instance = readLocal();
+        requireTargetState(
+                "on the agent",
+                instance.checks().stream()
+                        .filter(check -> !isOwnMaintenance(check))
+                        .toList());
+        if (!recheck.pending().isEmpty()) {
+            throw failure("check %s has not passed since this command started"
+                    .formatted(recheck.pending().getFirst()));
+        }
+        return instance;
+    }
+
+    /** Returns the agent's view of the instance at the time of the successful attempt. */
+    private LocalInstance await(Attempt attempt) throws InterruptedException {
+        if (waitStartNanos == null) {
+            waitStartNanos = clock.nanos();
+        }
+        long startNanos = waitStartNanos;
         while (true) {
             try {
-                return confirm();
+                return attempt.run();
             } catch (CommandException e) {
                 if (clock.nanos() - startNanos >= timeout.toNanos()) {
                     throw withNote(e, "Timed out after " + GoDuration.format(timeout) + ".");
                 }
+                showProgress(e);
             }
             clock.sleep(POLL_INTERVAL);
+        }
+    }
+
+    private void showProgress(CommandException obstacle) {
+        String progress = obstacle.text().lines().findFirst().orElse("").replace(errorPrefix, "Waiting");
+        if (awaitsHaproxy && terminal.isErrTty() && !progress.equals(lastProgress)) {
+            terminal.printError(progress);
+            lastProgress = progress;
         }
     }
 
@@ -192,7 +266,42 @@ final class ConfirmedMaintenance {
                 .orElseThrow(
                         () -> failure("the instance is not in the catalog, or the token lacks node:read on " + node));
         requireTargetState("in the catalog", entry.checks());
+        if (awaitsHaproxy) {
+            confirmBackends(instance);
+        }
         return instance;
+    }
+
+    private void confirmBackends(LocalInstance instance) throws InterruptedException {
+        List<BackendStatus> backends = readBackends(instance);
+        BackendStatus.State target = enable ? BackendStatus.State.DRAINED : BackendStatus.State.READY;
+        for (BackendStatus backend : backends) {
+            if (backend.state() != target && backend.state() != BackendStatus.State.STOPPED) {
+                throw failure(backend);
+            }
+        }
+        backends.stream()
+                .filter(backend -> backend.state() == BackendStatus.State.STOPPED)
+                .map(BackendObstacle::nameOf)
+                .distinct()
+                .forEach(name -> terminal.printError("Warning: Skipped " + name + ", which has stopped."));
+    }
+
+    /** Returns at least one backend. */
+    private List<BackendStatus> readBackends(LocalInstance instance) throws InterruptedException {
+        UrlQuery query = consistent().add("node", node()).add("instance", id);
+        Response response = send("GET", UrlQuery.path("/v1/health/haproxy/", instance.name()), query);
+        if (response.status() == 404 || (!response.isOk() && ErrorTexts.reportsUnknownRoute(response.text()))) {
+            throw failure("this agent or the leader has an older version, which does not support -haproxy\n"
+                    + "To see the versions, run: registry members -detailed");
+        }
+        List<BackendStatus> backends =
+                List.of(decode(agent.requireOk(errorPrefix, response).body(), BackendStatus[].class));
+        if (backends.isEmpty()) {
+            throw failure("no HAProxy reports a backend for " + instance.name()
+                    + "\nTo see the backends of a load balancer, run on its node: registry-haproxy status");
+        }
+        return backends;
     }
 
     private void requireTargetState(String place, List<HealthCheck> checks) {
@@ -297,6 +406,11 @@ final class ConfirmedMaintenance {
 
     private static String describe(boolean isEnabled) {
         return isEnabled ? "enabled" : "disabled";
+    }
+
+    private CommandException failure(BackendStatus backend) {
+        var obstacle = BackendObstacle.of(backend);
+        return failure(obstacle.cause() + "\n" + obstacle.advice());
     }
 
     private CommandException failure(String cause) {

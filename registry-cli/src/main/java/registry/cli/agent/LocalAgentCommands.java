@@ -70,9 +70,9 @@ public final class LocalAgentCommands {
             throw new CommandException("Only one of -enable or -disable may be provided");
         }
         boolean isListing = !enable && !disable;
-        boolean isConfirmed = flags.isGiven("wait") || flags.isGiven("min-passing");
+        boolean isConfirmed = flags.isGiven("wait") || flags.isGiven("min-passing") || flags.isOn("haproxy");
         if (isConfirmed && isListing) {
-            throw CommandException.usageError("-wait and -min-passing require -enable or -disable");
+            throw CommandException.usageError("-wait, -min-passing and -haproxy require -enable or -disable");
         }
         if (!enable && !isConfirmed && !flags.get("reason").isEmpty()) {
             throw new CommandException("Reason may only be provided with -enable");
@@ -87,7 +87,7 @@ public final class LocalAgentCommands {
         String target = service.isEmpty() ? "node" : "service";
         String errorPrefix = "Error %s %s maintenance".formatted(enable ? "enabling" : "disabling", target);
         if (isConfirmed) {
-            new ConfirmedMaintenance(flags, agent, errorPrefix).run();
+            new ConfirmedMaintenance(flags, terminal, agent, errorPrefix).run();
         } else {
             agent.call(
                     errorPrefix,

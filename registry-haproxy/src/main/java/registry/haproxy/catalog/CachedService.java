@@ -384,7 +384,18 @@ final class CachedService {
                 queryFailingSince == null || now.isBefore(queryFailingSince.plus(QUERY_GRACE_PERIOD))
                         ? null
                         : queryFailingSince,
-                stale);
+                stale,
+                raftIndex());
+    }
+
+    private long raftIndex() {
+        if (lastResponseAt == null || index == DATA_LOST_INDEX) {
+            return 0;
+        }
+        if (isAnyDatacenter()) {
+            return isLocalWithFailover() ? AnyDatacenter.raftIndex(index) : 0;
+        }
+        return index;
     }
 
     /** Returns the instances that the service's settings allow. */

@@ -88,6 +88,7 @@ public final class DesiredState {
      * @param queryFailingSince see {@link registry.api.HaproxyReport.Backend#queryFailingSince}
      * @param stale whether {@code instances} holds the last known instances instead of current ones. This happens if
      *     the registry reports no healthy instance, or if it has not responded since startup.
+     * @param index the Raft index of the last response, or 0 if there is none that can be compared with the catalog
      */
     public record View(
             ServiceConfig service,
@@ -101,7 +102,8 @@ public final class DesiredState {
             @Nullable Instant lastResponseAt,
             @Nullable String error,
             @Nullable Instant queryFailingSince,
-            boolean stale) {
+            boolean stale,
+            long index) {
         public View withInstances(List<DesiredServer> served) {
             return new View(
                     service,
@@ -115,7 +117,8 @@ public final class DesiredState {
                     lastResponseAt,
                     error,
                     queryFailingSince,
-                    stale);
+                    stale,
+                    index);
         }
     }
 

@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -18,12 +19,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.HaproxyReport.Applied;
 import registry.common.limit.LogRateLimiter;
 import registry.common.os.DurableFiles;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.DesiredState.View;
+import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.catalog.ServerWeights.Health;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
@@ -35,6 +38,7 @@ import registry.haproxy.reload.Observation;
 import registry.haproxy.reload.Observation.Validation;
 import registry.haproxy.reload.OldWorkers;
 import registry.haproxy.reload.ReloadState;
+import registry.haproxy.render.ConfigRenderer;
 import registry.haproxy.render.Structure;
 import registry.haproxy.runtime.Certificates;
 import registry.haproxy.runtime.MasterCli;
@@ -118,6 +122,9 @@ public final class Reconciler implements AutoCloseable {
     private @Nullable CompletableFuture<Boolean> certificateScan;
     private long certificatesDueAt;
     private long changeCount;
+
+    /** The result of the last pass that saw all workers, and no reload that could undo a server change. */
+    private Map<String, Applied> applied = Map.of();
 
     /** Closed while {@link ReloadState#isUnconfirmed}. */
     private volatile CountDownLatch confirmation = new CountDownLatch(0);
@@ -405,6 +412,11 @@ public final class Reconciler implements AutoCloseable {
         }
         if (master != null && seen.processes() != null && loaded != null && !reload.isLoading()) {
             oldWorkers.closeDueConnections(master, seen.processes(), worker, loaded, plan.services(), now);
+            if (oldWorkers.hasReadOldWorkers() && !seen.processes().isReplacing(worker.pid())) {
+                recordApplied(plan, worker, oldWorkers.addressesInUse(seen.processes(), worker));
+            }
+        } else if (master == null && loaded != null) {
+            recordApplied(plan, worker, Map.of());
         }
         // Save the result of a first check promptly, because a reload would discard it.
         boolean awaitsCheck =
@@ -413,6 +425,18 @@ public final class Reconciler implements AutoCloseable {
                 || awaitsCheck
                 || !reload.isIdle()
                 || !plan.handovers().isEmpty();
+    }
+
+    private void recordApplied(Plan plan, Worker worker, Map<String, Set<Endpoint>> usedByOldWorkers) {
+        ConfigRenderer renderer = configs.current();
+        // Only the master knows whether there are old workers. Without it, an instance is busy for its whole drain.
+        boolean hasMaster = plan.seen().hasMaster();
+        applied = new AppliedState(
+                        worker,
+                        plan.reservePlans(),
+                        usedByOldWorkers,
+                        backend -> !hasMaster || renderer.usesDrainingServers(backend))
+                .of(plan.services());
     }
 
     private void saveTriedEdit(List<String> problems) {
@@ -506,6 +530,7 @@ public final class Reconciler implements AutoCloseable {
                 configs.current(),
                 target == null ? 0 : (loaded == null || loaded.hasSameSource(target) ? target : loaded).version(),
                 lastPlan == null ? List.of() : lastPlan.services(),
+                applied,
                 lastPlan == null ? null : lastPlan.seen().worker(),
                 lastPlan != null && lastPlan.isConverged() && !reload.isLoading() && problems.isEmpty(),
                 reload.reloads(),

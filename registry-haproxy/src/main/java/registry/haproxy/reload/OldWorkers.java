@@ -129,6 +129,28 @@ public final class OldWorkers {
     }
 
     /**
+     * Returns the addresses that old workers may still use, by backend, without querying them. Call this method after
+     * {@link #closeDueConnections}.
+     */
+    public Map<String, Set<Endpoint>> addressesInUse(Processes processes, Worker worker) {
+        Map<String, Set<Endpoint>> inUse = new HashMap<>();
+        if (!processes.oldExcept(worker.pid()).isEmpty()) {
+            tracked.forEach((server, entry) -> {
+                if (entry.leftAt == null || entry.closedWorkerPid != worker.pid()) {
+                    inUse.computeIfAbsent(server.backend(), _ -> new HashSet<>())
+                            .add(server.endpoint());
+                }
+            });
+        }
+        return inUse;
+    }
+
+    /** Returns whether the instances of the old workers from before the start of this process are known. */
+    public boolean hasReadOldWorkers() {
+        return hasReadOldWorkers;
+    }
+
+    /**
      * Updates an instance from its slot in the current worker, and returns whether its connections must be closed now.
      *
      * @param closesNow whether an instance that is not up loses its connections without draining

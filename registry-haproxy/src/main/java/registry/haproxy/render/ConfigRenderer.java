@@ -214,6 +214,12 @@ public final class ConfigRenderer {
                 service == null ? "" : section(service).defaultServerOptions() + options(service));
     }
 
+    /** Returns whether a backend can send new requests to a draining server. An unknown backend may. */
+    public boolean usesDrainingServers(String backend) {
+        BackendSection section = sections.get(backend);
+        return section == null || section.hasPersistence() || section.has("persist") || section.has("use-server");
+    }
+
     public boolean usesBalanceFirst(ServiceConfig service) {
         return section(service).last("balance").orElse("").equals("balance first");
     }

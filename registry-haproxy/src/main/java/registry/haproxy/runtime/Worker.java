@@ -24,7 +24,7 @@ import registry.haproxy.runtime.RuntimeApi.Session;
  * @param version the version of its configuration, or 0 if the controller did not generate it
  * @param allServers all servers by backend, including reserve slots and user-defined servers
  * @param servers the regular slots, by backend
- * @param connected the slots that are out of service and still have connections
+ * @param connected the slots that are draining or out of service, and still have connections
  * @param routes the entries of each loaded route map, by path
  * @param isSyncingTables whether a reload at this moment would lose stick table entries
  */
@@ -61,8 +61,8 @@ public record Worker(
         Map<String, List<Slot>> all = Slot.parseAll(session.send("show servers state"));
         Set<Slot> connected = new HashSet<>();
         for (List<Slot> slots : all.values()) {
-            List<Slot> leaving =
-                    Slot.filter(slots, slot -> !slot.isInService() && !slot.isUnused() && slot.isManaged());
+            List<Slot> leaving = Slot.filter(
+                    slots, slot -> (!slot.isInService() || slot.isDraining()) && !slot.isUnused() && slot.isManaged());
             if (!leaving.isEmpty()) {
                 Set<String> names =
                         Statistics.connected(session, leaving.getFirst().backendId());
@@ -142,6 +142,11 @@ public record Worker(
                         .mapToLong(flags -> Long.parseLong(flags.group(1), 16))
                         .anyMatch(flags -> (flags & RESYNC_FINISHED) != RESYNC_FINISHED)
                 && session.send("show table").matches("(?s).*used:[1-9].*");
+    }
+
+    /** Returns whether a slot is {@link #connected}, even if {@link #withSlots} has replaced it. */
+    public boolean isConnected(Slot slot) {
+        return connected.stream().anyMatch(each -> each.backendId() == slot.backendId() && each.id() == slot.id());
     }
 
     public List<Slot> slots(String backend) {

@@ -1,7 +1,9 @@
 package registry.haproxy.status;
 
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import registry.api.HaproxyReport.Applied;
 import registry.haproxy.catalog.DesiredState.View;
 import registry.haproxy.render.ConfigRenderer;
 import registry.haproxy.runtime.Slot;
@@ -11,6 +13,7 @@ import registry.haproxy.runtime.Worker;
  * The state of the {@code Reconciler} after a pass, for status reporting.
  *
  * @param desiredVersion the version that HAProxy should run, or 0 if no pass has succeeded
+ * @param applied how far HAProxy has followed the catalog, by backend
  * @param worker the worker at the start of the pass, or null if none responded
  * @param reloads the number of reloads since startup
  * @param isLoading whether a reload is in progress
@@ -22,6 +25,7 @@ public record PassResult(
         ConfigRenderer renderer,
         long desiredVersion,
         List<View> services,
+        Map<String, Applied> applied,
         @Nullable Worker worker,
         boolean isInSync,
         long reloads,

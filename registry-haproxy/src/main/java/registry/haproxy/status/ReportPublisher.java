@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.HaproxyReport;
+import registry.api.HaproxyReport.Applied;
 import registry.api.HaproxyReport.Backend;
 import registry.api.KvPair;
 import registry.api.Session;
@@ -75,6 +76,7 @@ public final class ReportPublisher implements AutoCloseable {
     private final Supplier<HaproxyReport> report;
     private final Clock clock;
     private final Loop loop;
+    private final IndexChanges indexChanges = new IndexChanges(REQUEST_TIMEOUT);
 
     /** The session ID, or null if there is no session. */
     private @Nullable String session;
@@ -87,7 +89,7 @@ public final class ReportPublisher implements AutoCloseable {
 
     private long renewedAt;
 
-    /** The report that was last written, or null if the next one must be written even if it is unchanged. */
+    /** The last written report without its indexes, or null if the next one must be written even if it is unchanged. */
     private @Nullable HaproxyReport published;
 
     private byte[] written = {};
@@ -169,7 +171,10 @@ public final class ReportPublisher implements AutoCloseable {
             }
         }
         HaproxyReport current = withoutTransientFields(report.get());
-        if (current.equals(published) && now - publishedAt < REFRESH_INTERVAL_NANOS) {
+        HaproxyReport comparable = IndexChanges.withoutIndexes(current);
+        if (comparable.equals(published)
+                && now - publishedAt < REFRESH_INTERVAL_NANOS
+                && !indexChanges.isAwaited(current, agent)) {
             return;
         }
         written = Json.write(bounded(current.publishedBy(node, clock.now())));
@@ -185,7 +190,8 @@ public final class ReportPublisher implements AutoCloseable {
             throw new IOException("another session had locked the report's KV key; that session was destroyed, "
                     + "and the write will be retried");
         }
-        published = current;
+        indexChanges.onWritten(current);
+        published = comparable;
         publishedAt = now;
     }
 
@@ -235,6 +241,11 @@ public final class ReportPublisher implements AutoCloseable {
             int bytesBefore = Json.write(service).length;
             int omitted = service.get("omittedDifferences").intValue() + truncate(service.withArray("differences"), 1);
             truncate(service.withArray("failingServers"), 1);
+            for (JsonNode field : service.path("applied")) {
+                if (field instanceof ArrayNode names) {
+                    names.removeAll().add(Applied.ANY);
+                }
+            }
             service.put("omittedDifferences", omitted)
                     .put("detailsOmitted", true)
                     .remove(DETAILS);

@@ -17,6 +17,7 @@ import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import registry.api.HaproxyReport;
+import registry.api.HaproxyReport.Applied;
 import registry.api.HaproxyReport.Backend;
 import registry.api.HaproxyReport.Route;
 import registry.api.HaproxyReport.Server;
@@ -117,12 +118,13 @@ public final class StatusBoard {
             boolean awaitsReload = pass.worker() != null && slots.isEmpty();
             var comparison = ServerComparison.of(view, slots);
             comparison.updateFailureWindow(errorRates);
-            backends.add(describe(
+            Backend backend = describe(
                     comparison,
                     awaitsReload ? List.of() : routes(config, service),
                     awaitsReload,
                     usableBackup(service, byKey, pass),
-                    errorRates));
+                    errorRates);
+            backends.add(backend.withApplied(pass.applied().getOrDefault(service.key(), Applied.NONE)));
         }
         HaproxyReport previous = latest;
         latest = HaproxyReport.of(r -> {

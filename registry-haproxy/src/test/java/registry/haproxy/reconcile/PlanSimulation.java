@@ -174,7 +174,8 @@ abstract class PlanSimulation {
                 lastResponseAt,
                 isKnown ? null : "refused",
                 null,
-                false);
+                false,
+                0);
     }
 
     List<Integer> ports(String backend) {

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import registry.api.ApiException;
+import registry.api.ErrorTexts;
 import registry.common.acl.Authorizer;
 import registry.rpc.ApiResponse;
 import registry.rpc.IgnoredParams;
@@ -91,7 +92,7 @@ public final class EndpointRegistry {
         Binding<?> binding = bindings.get(request.route());
         if (binding == null) {
             throw ApiException.badRequest(
-                    "rpc: can't find method " + request.route().name());
+                    ErrorTexts.UNKNOWN_ROUTE + request.route().name());
         }
         return binding;
     }

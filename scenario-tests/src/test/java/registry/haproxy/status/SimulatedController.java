@@ -109,7 +109,8 @@ public final class SimulatedController {
                     null,
                     null,
                     null,
-                    backend.isStale()));
+                    backend.isStale(),
+                    0));
         }
         try {
             errorRates.sample(_ -> "# " + COLUMNS + "\n" + counters, clock.nanos(), clock.now());
