@@ -51,6 +51,7 @@ final class OpenApiIT {
             agentServiceRegister | 200 | | {"Name":"web","ID":"proxy","Kind":"connect-proxy","SocketPath":"/run/web","Proxy":{"DestinationServiceName":"db"},"Connect":{"Native":true}} |
             agentCheckRegister | 200 | | {"Name":"disk","TTL":"1h","Status":"passing"} |
             catalogRegister | 200 | | {"Node":"external","Address":"10.0.0.9","Service":{"Service":"web"},"Check":{"Name":"ping","Status":"warning","Definition":{"TCP":"10.0.0.9:80","Interval":"10s"}}} |
+            healthHaproxy | 200 | ?node=n1&instance=web | |
             catalogDeregister | 200 | | {"Node":"absent"} |
             sessionCreate | 200 | | {"TTL":"1h","LockDelay":"1s","ServiceChecks":[{"ID":"ttl"}]} | session=ID
             sessionRenew | 200 | | |
