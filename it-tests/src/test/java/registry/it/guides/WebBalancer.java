@@ -54,7 +54,7 @@ final class WebBalancer implements AutoCloseable {
                 services:
                   web: {bind: "127.0.0.1:%d", mode: http, check: {path: /}, %s}
                   %s
-                """.formatted(host.agent().http(), token.path("SecretID").asText(), port, settings, otherServices);
+                """.formatted(host.agent().http(), token.path("SecretID").asString(), port, settings, otherServices);
         Path file = Files.writeString(Files.createDirectory(directory).resolve("lb.yaml"), config);
         controller = Launcher.startRegistryHaproxy(file, directory.resolve("log"));
         haproxy = new HaproxySocket(directory.resolve("admin.sock"), directory.resolve("master.sock"));
