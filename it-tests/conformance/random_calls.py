@@ -47,6 +47,8 @@ SETTINGS = {
     'check_update_interval': '0s',
     'session_ttl_min': '1s',
     'acl': ACL,
+    # A server with ACLs and without a gossip key would otherwise admit no client agent.
+    'encrypt_verify_incoming': False,
     'log_level': 'warn',
 }
 # Each agent's default token is the management token. Requests pass the tokens for these rules as a query parameter.
