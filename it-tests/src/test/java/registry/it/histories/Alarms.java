@@ -8,10 +8,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import registry.api.HealthChange;
+import registry.api.HealthCheck;
 import registry.api.json.Json;
 import registry.it.histories.Tokens.Holder;
 import tools.jackson.databind.JsonNode;
@@ -26,6 +28,7 @@ final class Alarms {
     /** The default of five minutes would outlast the history. */
     private static final String RISK_DELAY = "30s";
 
+    private final Set<String> expectedMaintenance = new HashSet<>();
     private final OperatedCluster cluster;
     private final Tokens tokens;
     private final Member watchHost;
@@ -97,6 +100,11 @@ final class Alarms {
         return alarms;
     }
 
+    /** Allows the history to show the maintenance of an instance. */
+    void expectMaintenance(Instance instance) {
+        expectedMaintenance.add(HealthCheck.SERVICE_MAINTENANCE_PREFIX + instance.id);
+    }
+
     private void takeNotifications(List<String> alarms) throws IOException {
         List<String> lines = Files.readAllLines(notificationFile);
         for (String line : lines.subList(readNotifications, lines.size())) {
@@ -120,6 +128,9 @@ final class Alarms {
         for (HealthChange change : history()) {
             if (change.id().compareTo(lastChangeId) > 0) {
                 lastChangeId = change.id();
+                if (expectedMaintenance.contains(change.checkId())) {
+                    continue;
+                }
                 String service = change.checkId().equals(HealthChange.SERVICE_STATE) ? change.serviceName() : "";
                 String recorded = recordedStates.put(List.of(change.node(), service, change.checkId()), change.to());
                 if (FAILURES.contains(change.to())

@@ -30,6 +30,9 @@ final class Instance implements AutoCloseable {
     /** The number of edits, from which the tags, metadata and weight are derived. */
     int revision;
 
+    /** Whether the instance drops the requests of {@link Traffic}. Its checks keep passing. */
+    volatile boolean isRestarting;
+
     private final ServerSocketChannel listener;
 
     Instance(String service, Member host, int port, boolean usesApi) {
@@ -60,6 +63,9 @@ final class Instance implements AutoCloseable {
         try (socket) {
             var in = new BufferedReader(new InputStreamReader(socket.getInputStream(), US_ASCII));
             for (List<String> request = readHead(in); !request.isEmpty(); request = readHead(in)) {
+                if (isRestarting && request.contains(Traffic.HOST_HEADER)) {
+                    return;
+                }
                 String path = request.getFirst().split(" ", -1)[1];
                 if (path.startsWith(SLEEP_PATH)) {
                     Thread.sleep(Duration.ofSeconds(Long.parseLong(path.substring(SLEEP_PATH.length()))));

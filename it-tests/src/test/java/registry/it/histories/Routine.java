@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import registry.it.fixture.Cluster;
+import registry.it.fixture.Launcher;
 import registry.it.histories.Setup.Acls;
 import registry.it.histories.Setup.Protocol;
 import registry.it.histories.Setup.Service;
@@ -44,14 +45,18 @@ final class Routine {
         ROTATE_TOKEN,
         GROW_BACKEND,
         SAVE_SNAPSHOT,
+        /** Deploys one instance of a service, which first gets a second instance if it has none. */
+        DEPLOY,
         /** Upgrades the next host, if any is left. */
         UPGRADE;
 
         /**
-         * Returns whether the step adds a check, which the earlier version treats as failing until its first result.
+         * Returns whether the step uses {@code maint -haproxy} or adds a check, which the earlier version treats as
+         * failing until its first result.
          */
         boolean needsCurrentVersion() {
-            return this == ADD_CHECK || this == ADD_SLOW_CHECK || this == RENAME_CHECK || this == GROW_BACKEND;
+            return EnumSet.of(ADD_CHECK, ADD_SLOW_CHECK, RENAME_CHECK, GROW_BACKEND, DEPLOY)
+                    .contains(this);
         }
 
         boolean restartsProcess() {
@@ -135,6 +140,7 @@ final class Routine {
             case ROTATE_TOKEN -> rotateToken();
             case GROW_BACKEND -> grow(smallestService());
             case SAVE_SNAPSHOT -> saveSnapshot(pickHost());
+            case DEPLOY -> deploy(choices.pick(site.setup.services()));
             case UPGRADE -> upgrade();
         }
     }
@@ -258,6 +264,32 @@ final class Routine {
     private void saveSnapshot(Member host) {
         cluster.note("save a snapshot through %s", host);
         assertThat(host.send("GET", "/v1/snapshot").status()).isEqualTo(200);
+    }
+
+    /** Follows "Perform a rolling deployment" in docs/guides/deployments.md. */
+    private void deploy(Service service) throws InterruptedException {
+        if (definitions.instancesOf(service.name()).size() == 1) {
+            addInstance(service.name(), pickHost());
+            site.awaitSettled();
+        }
+        Instance instance = choices.pick(definitions.instancesOf(service.name()));
+        cluster.note("deploy %s", instance);
+        site.alarms.expectMaintenance(instance);
+        site.traffic.setDeparting(instance.id);
+        maintain(instance, "-enable");
+        instance.isRestarting = true;
+        site.traffic.awaitRequests();
+        instance.isRestarting = false;
+        site.traffic.setDeparting("");
+        maintain(instance, "-disable");
+    }
+
+    private void maintain(Instance instance, String change) {
+        String token = "-token=" + site.tokens.secret(Holder.APPLICATIONS);
+        Launcher.Result result = instance.host
+                .node()
+                .cli("maint", change, "-service=" + instance.id, "-reason=deploy", "-wait=2m", "-haproxy", token);
+        assertThat(result.exit()).as(result.all()).isZero();
     }
 
     /** Does what the packages do on the next host, in the order of docs/guides/upgrade.md. */

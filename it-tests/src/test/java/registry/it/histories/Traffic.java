@@ -35,6 +35,8 @@ import registry.it.histories.Setup.Stickiness;
  * HAProxy passes through.
  */
 final class Traffic implements AutoCloseable {
+    static final String HOST_HEADER = "Host: test";
+
     private static final Duration REQUEST_INTERVAL = Duration.ofMillis(100);
 
     /** The number of requests that each client sends after a step, before the next one starts. */
@@ -48,6 +50,7 @@ final class Traffic implements AutoCloseable {
     private final Queue<String> violations = new ConcurrentLinkedQueue<>();
     private @Nullable Node host;
     private volatile boolean isStopped;
+    private volatile String departing = "";
 
     Traffic(CertificateAuthority authority) {
         this.authority = authority;
@@ -88,6 +91,14 @@ final class Traffic implements AutoCloseable {
      */
     void setAnonymous(boolean isAnonymous) {
         stickTableClients().forEach(client -> client.setAnonymous(isAnonymous));
+    }
+
+    /**
+     * Lets sticky clients move away from an instance, or from none if the ID is empty. TCP clients close their
+     * connections to it after each response, because HAProxy would cut them at the end of the drain.
+     */
+    void setDeparting(String instanceId) {
+        departing = instanceId;
     }
 
     /** Returns the addresses that the stick tables must contain. */
@@ -191,12 +202,14 @@ final class Traffic implements AutoCloseable {
             Socket socket =
                     connection == null ? connect(service, isAnonymous ? ANONYMOUS_ADDRESS : address, tls) : connection;
             connection = socket;
-            String request = "GET / HTTP/1.1\r\nHost: test\r\n" + cookieHeader + "\r\n";
+            String request = "GET / HTTP/1.1\r\n" + HOST_HEADER + "\r\n" + cookieHeader + "\r\n";
             socket.getOutputStream().write(request.getBytes(US_ASCII));
             List<String> response =
                     Instance.readHead(new BufferedReader(new InputStreamReader(socket.getInputStream(), US_ASCII)));
             if (!keepsConnection
                     || header(response, Instance.ID_HEADER).isEmpty()
+                    || (service.protocol() == Protocol.TCP
+                            && header(response, Instance.ID_HEADER).equals(Optional.of(departing)))
                     || header(response, "connection").equals(Optional.of("close"))) {
                 disconnect();
             }
@@ -219,7 +232,10 @@ final class Traffic implements AutoCloseable {
             }
             String previous = lastInstance;
             lastInstance = instance;
-            return service.stickiness() == Stickiness.NONE || previous == null || previous.equals(instance)
+            return service.stickiness() == Stickiness.NONE
+                            || previous == null
+                            || previous.equals(instance)
+                            || previous.equals(departing)
                     ? null
                     : "moved from " + previous + " to " + instance;
         }
