@@ -34,23 +34,37 @@ public final class NameConstraints extends PKIXCertPathChecker {
             Pattern.compile("(?:^|[,+])CN=([\\w*-]+(?:\\.[\\w*-]+)+)(?=$|[,+])");
 
     private final List<X509Certificate> trusted;
+    private final boolean checksCommonName;
 
     /** The trusted CAs that have issued the first certificate of the current path, or null before that certificate. */
     private @Nullable List<X509Certificate> roots;
 
-    NameConstraints(Collection<X509Certificate> trusted) {
+    /**
+     * Creates a checker.
+     *
+     * @param checksCommonName whether a common name can identify a host, as it does for the JDK's HTTPS clients
+     */
+    NameConstraints(Collection<X509Certificate> trusted, boolean checksCommonName) {
         this.trusted = List.copyOf(trusted);
+        this.checksCommonName = checksCommonName;
     }
 
     static boolean isConstrained(X509Certificate authority) {
         return authority.getExtensionValue(OID) != null;
     }
 
-    /** Returns an error that names the violation, unless one of the CAs permits all names of the certificate. */
+    /** Returns an error that names the violation, unless one of the CAs permits all subject alternative names. */
     public static Optional<String> findViolation(List<X509Certificate> authorities, X509Certificate certificate) {
+        return findViolation(authorities, certificate, /* checksCommonName= */ false);
+    }
+
+    private static Optional<String> findViolation(
+            List<X509Certificate> authorities, X509Certificate certificate, boolean checksCommonName) {
         Optional<String> violation = Optional.empty();
         for (X509Certificate authority : authorities) {
-            violation = isConstrained(authority) ? findViolation(authority, certificate) : Optional.empty();
+            violation = isConstrained(authority)
+                    ? findViolation(authority, certificate, checksCommonName)
+                    : Optional.empty();
             if (violation.isEmpty()) {
                 break;
             }
@@ -58,9 +72,10 @@ public final class NameConstraints extends PKIXCertPathChecker {
         return violation;
     }
 
-    private static Optional<String> findViolation(X509Certificate authority, X509Certificate certificate) {
+    private static Optional<String> findViolation(
+            X509Certificate authority, X509Certificate certificate, boolean checksCommonName) {
         try {
-            for (Name name : names(certificate)) {
+            for (Name name : names(certificate, checksCommonName)) {
                 if (!permits(authority, name)) {
                     return Optional.of("the name constraints of the CA \"%s\" do not permit the name %s"
                             .formatted(authority.getSubjectX500Principal(), name.text()));
@@ -74,7 +89,8 @@ public final class NameConstraints extends PKIXCertPathChecker {
 
     private record Name(int type, String text) {}
 
-    private static List<Name> names(X509Certificate certificate) throws CertificateParsingException {
+    private static List<Name> names(X509Certificate certificate, boolean checksCommonName)
+            throws CertificateParsingException {
         var names = new ArrayList<Name>();
         for (List<?> entry : Objects.requireNonNullElse(certificate.getSubjectAlternativeNames(), List.<List<?>>of())) {
             if (entry.getFirst() instanceof Integer type && (type == DNS_NAME || type == IP_ADDRESS)) {
@@ -82,7 +98,9 @@ public final class NameConstraints extends PKIXCertPathChecker {
             }
         }
         // Without a DNS name, the JDK matches a host against the common name. As in OpenSSL, it counts if it has a dot.
-        if (certificate.getBasicConstraints() < 0 && names.stream().noneMatch(name -> name.type() == DNS_NAME)) {
+        if (checksCommonName
+                && certificate.getBasicConstraints() < 0
+                && names.stream().noneMatch(name -> name.type() == DNS_NAME)) {
             HOST_AS_COMMON_NAME
                     .matcher(certificate.getSubjectX500Principal().getName())
                     .results()
@@ -129,7 +147,7 @@ public final class NameConstraints extends PKIXCertPathChecker {
         if (roots == null) {
             roots = issuersOf(certificate, trusted);
         }
-        Optional<String> violation = findViolation(roots, certificate);
+        Optional<String> violation = findViolation(roots, certificate, checksCommonName);
         if (violation.isPresent()) {
             throw new CertPathValidatorException(violation.get());
         }

@@ -265,7 +265,7 @@ public record TlsFiles(
         if (authorities.stream().anyMatch(NameConstraints::isConstrained)) {
             var parameters = new PKIXBuilderParameters(storeOf(authorities), null);
             parameters.setRevocationEnabled(false);
-            parameters.addCertPathChecker(new NameConstraints(authorities));
+            parameters.addCertPathChecker(new NameConstraints(authorities, trust == Trust.CA_OR_SYSTEM));
             managers.init(new CertPathTrustManagerParameters(parameters));
         } else {
             managers.init(trust == Trust.CA || ca != null ? storeOf(authorities) : systemStore());

@@ -10,6 +10,7 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLEngineResult.HandshakeStatus;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -34,6 +35,7 @@ class NameConstraintsTest {
                 "nameConstraints=critical,permitted;DNS:consul,permitted;IP:10.0.0.0/255.0.0.0,excluded;DNS:dc9.consul");
         openSsl.issue("middle", "root", "/CN=ca.example.com", OpenSsl.CA);
         openSsl.issue("free", "free", "/CN=Free", OpenSsl.CA);
+        openSsl.issue("dotted", "dotted", "/CN=Dotted", OpenSsl.CA, "nameConstraints=critical,permitted;DNS:.consul");
         // This CA permits the empty DNS name.
         openSsl.issue("blank", "blank", "/CN=Blank", OpenSsl.CA, "nameConstraints=critical,DER:3006a00430028200");
     }
@@ -46,20 +48,17 @@ class NameConstraintsTest {
                 "middle | a.example   | DNS:*.eu_west.CONSUL              |",
                 "root   | alice       | email:alice@example.com           |",
                 "free   | a           | DNS:example.com                   |",
+                "dotted | a           | DNS:a.consul,IP:127.0.0.1         |",
                 "blank  | a           | DNS:example.com                   |",
                 "root   | a           | DNS:a.consul,DNS:example.com      | example.com",
                 "middle | a           | DNS:notconsul                     | notconsul",
                 "root   | a           | DNS:server.dc9.consul             | server.dc9.consul",
                 "root   | a           | DNS:a.consul,IP:192.0.2.1         | 192.0.2.1",
-                "root   | example.com | IP:10.1.2.3                       | example.com",
+                "dotted | a           | DNS:example.com                   | example.com",
             })
     void acceptsOnlyNamesThatTheRootPermits(String issuer, String commonName, String names, String rejected)
             throws IOException {
-        openSsl.issue("leaf", issuer, "/CN=" + commonName, "subjectAltName=" + names);
-        var files = new TlsFiles(
-                new TlsFile("ca_file", openSsl.concatenate("ca.pem", "root free blank")),
-                new TlsFile("cert_file", openSsl.concatenate("chain.pem", "leaf " + issuer)),
-                new TlsFile("key_file", directory.resolve("leaf.key")));
+        TlsFiles files = issue(issuer, commonName, names);
 
         if (rejected == null) {
             handshake(files, TlsFiles.Trust.CA_OR_SYSTEM, TlsFiles.Trust.CA);
@@ -72,6 +71,24 @@ class NameConstraintsTest {
                     .hasMessageContaining(error);
             assertThat(files.findConstraintViolation().orElseThrow()).contains("cert_file", error);
         }
+    }
+
+    @Test
+    void constrainsCommonNameOnlyOfHttpsServer() throws IOException {
+        TlsFiles files = issue("root", "jane.doe", "IP:10.1.2.3");
+
+        handshake(files, TlsFiles.Trust.CA, TlsFiles.Trust.CA);
+        assertThat(files.findConstraintViolation()).isEmpty();
+        assertThatThrownBy(() -> handshake(files, TlsFiles.Trust.CA_OR_SYSTEM, TlsFiles.Trust.ANY))
+                .hasMessageContaining("do not permit the name jane.doe");
+    }
+
+    private static TlsFiles issue(String issuer, String commonName, String names) throws IOException {
+        openSsl.issue("leaf", issuer, "/CN=" + commonName, "subjectAltName=" + names);
+        return new TlsFiles(
+                new TlsFile("ca_file", openSsl.concatenate("ca.pem", "root free blank dotted")),
+                new TlsFile("cert_file", openSsl.concatenate("chain.pem", "leaf " + issuer)),
+                new TlsFile("key_file", directory.resolve("leaf.key")));
     }
 
     private static void handshake(TlsFiles files, TlsFiles.Trust clientTrust, TlsFiles.Trust serverTrust)
