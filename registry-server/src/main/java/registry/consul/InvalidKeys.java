@@ -30,30 +30,24 @@ public final class InvalidKeys {
 
     private static final int MAX_LISTED = 10;
 
-    private static final class FoundException extends IOException {
-        FoundException(String message) {
-            super(message);
-        }
-    }
-
     private InvalidKeys() {}
 
     /**
-     * Returns the error with which such keys would fail the import of an archive or data directory. The result is empty
-     * if there are none, or if the data is unreadable.
+     * Returns the error with which such keys would fail the import of an archive or data directory, or the reason why
+     * they cannot be listed. The result is empty if there are none, or if the data is unreadable.
      */
     public static Optional<String> findError(Path path) {
+        boolean occurs = false;
         try {
             ConsulState state = ConsulState.open(path);
             // A conversion needs much more memory than this scan.
-            if (occursIn(state)) {
+            occurs = occursIn(state);
+            if (occurs) {
                 state.convert("");
             }
             return Optional.empty();
-        } catch (FoundException e) {
-            return Optional.ofNullable(e.getMessage());
         } catch (IOException | MessagePackException e) {
-            return Optional.empty();
+            return occurs ? Optional.ofNullable(e.getMessage()) : Optional.empty();
         }
     }
 
@@ -99,15 +93,14 @@ public final class InvalidKeys {
     static void requireNone(State state) throws IOException {
         List<String> keys = escapedKeys(state.table(KvTable.PAIRS).rows().keySet());
         if (!keys.isEmpty()) {
-            throw new FoundException(
-                    ("Consul has KV keys that are not valid UTF-8 and would be lost (%d in total): %s. "
-                                    + "Rename or delete them in Consul, and then repeat the migration from its current data")
-                            .formatted(
-                                    keys.size(),
-                                    keys.stream()
-                                            .limit(MAX_LISTED)
-                                            .map(InvalidKeys::urlPath)
-                                            .collect(Collectors.joining(", "))));
+            throw new IOException(("Consul has KV keys that are not valid UTF-8 and would be lost (%d in total): %s. "
+                            + "Rename or delete them in Consul, and then repeat the migration from its current data")
+                    .formatted(
+                            keys.size(),
+                            keys.stream()
+                                    .limit(MAX_LISTED)
+                                    .map(InvalidKeys::urlPath)
+                                    .collect(Collectors.joining(", "))));
         }
     }
 
