@@ -7,6 +7,7 @@ import java.util.List;
 import registry.common.cli.StandardOutput;
 import registry.common.os.HostEnvironment;
 import registry.common.os.Signal;
+import registry.haproxy.runtime.Worker;
 
 /**
  * The training run for the JVM's ahead-of-time (AOT) cache, which speeds up the short commands. A build host may lack
@@ -38,10 +39,12 @@ final class AotTrainingMain {
 
     /** Runs the commands on files that it writes to the directory in the only argument. */
     public static void main(String[] args) throws IOException {
-        // Load the classes that HaproxyMain.main needs, and those with which "reload" signals the controller.
-        HostEnvironment.setProcessName(HaproxyMain.class);
+        // Load the classes that HaproxyMain.main needs, and those that need a running controller or HAProxy.
+        HaproxyMain.disableLogging();
+        HostEnvironment.setProcessName(AotTrainingMain.class);
         StandardOutput.install();
         Signal.NULL.send(ProcessHandle.current().pid());
+        Worker.readVersion(_ -> "");
 
         Path directory = Files.createDirectories(Path.of(args[0]));
         Path config = Files.writeString(directory.resolve("registry-haproxy.yaml"), CONFIG);

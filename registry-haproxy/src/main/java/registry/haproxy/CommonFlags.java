@@ -19,14 +19,20 @@ final class CommonFlags {
 
     /** Sets the log level and reads the configuration file. */
     static ControllerConfig readConfig(Flags flags) {
+        setLogLevel(flags);
+        return ConfigReader.read(
+                configFile(flags),
+                Path.of(flags.nonEmpty("as", configFile(flags).toString())));
+    }
+
+    static void setLogLevel(Flags flags) {
         Level level = Level.toLevel(flags.nonEmpty("log-level", "info"), null);
         if (level == null) {
             throw new InvalidConfigException("-log-level: \"%s\" is not one of trace, debug, info, warn, error"
                     .formatted(flags.get("log-level")));
         }
-        ((ch.qos.logback.classic.Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME)).setLevel(level);
-        return ConfigReader.read(
-                configFile(flags),
-                Path.of(flags.nonEmpty("as", configFile(flags).toString())));
+        if (LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME) instanceof ch.qos.logback.classic.Logger root) {
+            root.setLevel(level);
+        }
     }
 }

@@ -6,6 +6,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.slf4j.LoggerFactory;
+import org.slf4j.helpers.NOP_FallbackServiceProvider;
+import org.slf4j.helpers.Reporter;
 import registry.common.cli.CommandSpecs;
 import registry.common.cli.Flags;
 import registry.common.cli.StandardOutput;
@@ -36,11 +38,16 @@ public final class HaproxyMain {
     private HaproxyMain() {}
 
     public static void main(String[] args) {
+        String command = args.length == 0 ? "" : args[0];
+        if ((command.equals("status") || command.equals("reload"))
+                && !String.join(" ", args).contains("-log-level")) {
+            disableLogging();
+        }
         HostEnvironment.setProcessName(HaproxyMain.class);
-        // Disable the JVM's DNS cache, which could hide a changed record for longer than resolve_interval.
-        Security.setProperty("networkaddress.cache.ttl", "0");
-        Security.setProperty("networkaddress.cache.negative.ttl", "0");
-        if (args.length > 0 && args[0].equals("run")) {
+        if (command.equals("run")) {
+            // Disable the JVM's DNS cache, which could hide a changed record for longer than resolve_interval.
+            Security.setProperty("networkaddress.cache.ttl", "0");
+            Security.setProperty("networkaddress.cache.negative.ttl", "0");
             AsyncLogStream.replaceStandardOutputs(lines -> LoggerFactory.getLogger(HaproxyMain.class)
                     .warn("dropped log lines because the output was blocked: count={}", lines));
         } else {
@@ -50,6 +57,15 @@ public final class HaproxyMain {
         Optional<String> outputError = StandardOutput.errorOf(System.out);
         outputError.ifPresent(System.err::println);
         System.exit(code == 0 && outputError.isPresent() ? ExitCode.FAILURE : code);
+    }
+
+    /**
+     * Saves the cost of starting Logback, for commands that would only repeat the controller's warnings. Has no effect
+     * after the first logger has been created.
+     */
+    static void disableLogging() {
+        System.setProperty(Reporter.SLF4J_INTERNAL_VERBOSITY_KEY, "WARN");
+        System.setProperty(LoggerFactory.PROVIDER_PROPERTY_KEY, NOP_FallbackServiceProvider.class.getName());
     }
 
     public static int execute(String... args) {

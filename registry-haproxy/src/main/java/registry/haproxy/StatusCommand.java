@@ -10,7 +10,7 @@ import registry.api.HaproxyReport.Server;
 import registry.api.HaproxyReport.ServerState;
 import registry.common.cli.Flags;
 import registry.common.os.DurableFiles;
-import registry.haproxy.config.ControllerConfig;
+import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.Distribution;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.Worker;
@@ -31,15 +31,15 @@ final class StatusCommand {
     private StatusCommand() {}
 
     static int run(Flags flags) throws IOException {
-        ControllerConfig config = CommonFlags.readConfig(flags);
+        CommonFlags.setLogLevel(flags);
+        ConfigReader.Locations config = ConfigReader.readLocations(CommonFlags.configFile(flags));
         HaproxyReport report = StatusBoard.read(config.dataDir()).orElse(null);
         boolean ok = HaproxyController.isRunning(config.dataDir());
         String running = report == null ? "starting" : "pid=" + report.pid();
         printLine(
                 "registry-haproxy: %s reloads=%s", ok ? running : "not running", report == null ? 0 : report.reloads());
-        Path socket = config.haproxy().installation().socket();
-        try (RuntimeApi.Session session = WorkerApi.of(
-                        socket, Distribution.masterSocket(config.haproxy().installation()))
+        Path socket = config.haproxy().socket();
+        try (RuntimeApi.Session session = WorkerApi.of(socket, Distribution.masterSocket(config.haproxy()))
                 .connect()) {
             printLine("haproxy: running config_version=%s", Worker.readVersion(session));
         } catch (IOException e) {

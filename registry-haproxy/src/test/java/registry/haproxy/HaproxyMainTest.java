@@ -82,6 +82,10 @@ class HaproxyMainTest {
         assertThat(execute("check")).isZero();
         writeConfig("  bad: {bind: 1}");
         assertThat(execute("run")).isEqualTo(2);
+        assertThat(execute("status")).isEqualTo(2);
+        writeConfig("  cycle: {bind: ':1', backup: cycle}");
+        assertThat(execute("reload")).isEqualTo(2);
+        assertThat(execute("status")).isEqualTo(1);
         writeConfig("  bad: {bind: ':1', backend: [no such keyword]}");
         assertThat(execute("check")).isEqualTo(2);
     }

@@ -127,6 +127,20 @@ class LauncherIT {
         assertThat(result.out()).containsPattern("AOTCache += .*haproxy\\.aot");
     }
 
+    @ParameterizedTest
+    @CsvSource({"status, false", "reload, false", "status -log-level=debug, true", "check, true"})
+    @Tag("jvm")
+    void haproxyStatusAndReloadStartLogbackOnlyOnRequest(String command, boolean startsLogback) throws Exception {
+        String launcher = HOME.resolve("bin/registry-haproxy").toString();
+        var result = Launcher.run(
+                List.of("sh", "-c", "\"$0\" $1 -config=/dev/null/missing.yaml", launcher, command),
+                Map.of("REGISTRY_JAVA_OPTS", "-Xlog:class+load"),
+                "");
+        assertThat(result.exit()).isEqualTo(2);
+        assertThat(result.all().contains("JoranConfigurator")).isEqualTo(startsLogback);
+        assertThat(result.all().lines()).noneMatch(line -> line.startsWith("SLF4J"));
+    }
+
     @Test
     @Tag("jvm")
     void printsJvmWarningToStandardError() throws Exception {

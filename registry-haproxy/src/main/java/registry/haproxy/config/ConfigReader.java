@@ -21,6 +21,7 @@ import registry.common.os.DurableFiles;
 import registry.common.os.TextFiles;
 import registry.haproxy.config.ControllerConfig.AgentsTls;
 import registry.haproxy.config.ControllerConfig.FrontendConfig;
+import registry.haproxy.config.ControllerConfig.Installation;
 import registry.haproxy.config.ControllerConfig.Mode;
 import registry.haproxy.config.ControllerConfig.Route;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
@@ -71,8 +72,25 @@ public final class ConfigReader {
      * @throws InvalidConfigException if the file is unreadable or invalid; the message has one line for each error
      */
     public static ControllerConfig read(Path file, Path location) {
+        return WorkerUser.addDefault(parse(location, readText(file)));
+    }
+
+    /** The settings that locate a running controller and its HAProxy. */
+    public record Locations(Path dataDir, Installation haproxy) {}
+
+    /**
+     * Reads only the {@link Locations}, which costs less than {@link #read}. It does not look for conflicting settings.
+     *
+     * @throws InvalidConfigException if the file is unreadable or has an invalid value
+     */
+    public static Locations readLocations(Path file) {
+        var document = new ConfigDocument(file, readText(file));
+        return MAPPER.convertValue(new ConfigReader(document).complete(document.read(), file), Locations.class);
+    }
+
+    private static String readText(Path file) {
         try {
-            return WorkerUser.addDefault(parse(location, TextFiles.read(file)));
+            return TextFiles.read(file);
         } catch (NoSuchFileException e) {
             throw new InvalidConfigException(file + ": file not found");
         } catch (IOException e) {
@@ -82,14 +100,9 @@ public final class ConfigReader {
 
     public static ControllerConfig parse(Path file, String text) {
         var document = new ConfigDocument(file, text);
-        Path directory = Objects.requireNonNullElse(file.toAbsolutePath().getParent(), Path.of("/"));
         JsonNode original = document.read();
-        JsonNode completed = new ConfigSchema(document, directory).complete(original.deepCopy());
-        document.throwIfInvalid();
-        var root = (ObjectNode) completed;
         var reader = new ConfigReader(document);
-        reader.deriveDefaults(root, original, file);
-        document.throwIfInvalid();
+        ObjectNode root = reader.complete(original, file);
         root.put("file", file.getFileName().toString());
         try {
             ControllerConfig config = MAPPER.treeToValue(root, ControllerConfig.class);
@@ -100,6 +113,17 @@ public final class ConfigReader {
         } catch (JacksonException e) {
             throw new InvalidConfigException(file + ": " + e.getOriginalMessage());
         }
+    }
+
+    /** Validates the values of a document, and returns a copy with all defaults. */
+    private ObjectNode complete(JsonNode original, Path file) {
+        Path directory = Objects.requireNonNullElse(file.toAbsolutePath().getParent(), Path.of("/"));
+        JsonNode completed = new ConfigSchema(document, directory).complete(original.deepCopy());
+        document.throwIfInvalid();
+        var root = (ObjectNode) completed;
+        deriveDefaults(root, original, file);
+        document.throwIfInvalid();
+        return root;
     }
 
     /**
