@@ -65,7 +65,7 @@
     <logback.version>1.6.10</logback.version>
     <nullaway.version>0.14.4</nullaway.version>
     <palantir-java-format.version>2.103.0</palantir-java-format.version>
-    <pcollections.version>5.0.0</pcollections.version>
+    <pcollections.version>6.0.0</pcollections.version>
     <protobuf.version>4.37.1</protobuf.version>
     <aws-sdk.version>2.61.10</aws-sdk.version>
     <httpcore.version>5.5.1</httpcore.version>
@@ -646,6 +646,7 @@
                     <!-- Compile only the selected test class. javac also compiles the test helpers that the class uses. -->
                     <testIncludes>
                       <testInclude>**/${unit.class}.java</testInclude>
+                      <testInclude>registry/common/task/*Clock.java</testInclude>
                     </testIncludes>
                   </configuration>
                 </execution>
