@@ -203,7 +203,7 @@ final class SourceValidator {
             case INT -> isInteger(raw);
             case NUMBER -> raw.isNumber();
             case SERVICE_PORT -> isInteger(raw) && raw.canConvertToInt();
-            case PORT -> isInteger(raw) && raw.longValue() <= 65535;
+            case PORT -> isInteger(raw) && raw.canConvertToInt() && raw.intValue() <= 65535;
             case DURATION -> raw.isString() && isDuration(path, raw.stringValue());
             case ANY -> true;
             case TEXTS, TEXT_MAP, TEXTS_MAP -> true;

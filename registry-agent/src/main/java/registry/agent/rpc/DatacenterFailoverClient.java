@@ -120,8 +120,9 @@ public record DatacenterFailoverClient(ServerClient serverClient) implements Ser
     /** Returns whether a buffered response lists an instance without a critical check. */
     private static boolean hasUsableInstance(ApiResponse response) {
         for (JsonNode instance : DecodingMemory.tree(response.body())) {
-            List<String> statuses = instance.path("Checks").findValuesAsString("Status");
-            if (!statuses.contains(HealthCheck.CRITICAL)) {
+            if (instance.path("Checks")
+                    .valueStream()
+                    .noneMatch(check -> check.path("Status").asString("").equals(HealthCheck.CRITICAL))) {
                 return true;
             }
         }

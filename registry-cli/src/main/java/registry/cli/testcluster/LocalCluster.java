@@ -249,7 +249,10 @@ final class LocalCluster {
         for (var service : agent.get("/v1/agent/services").properties()) {
             require(services.has(service.getKey()), "the catalog lacks service %s on %s", service.getKey(), agent);
         }
-        List<String> checks = leader.get("/v1/health/node/" + agent.name()).findValuesAsString("CheckID");
+        List<String> checks = leader.get("/v1/health/node/" + agent.name())
+                .valueStream()
+                .map(check -> check.path("CheckID").asString())
+                .toList();
         for (var check : agent.get("/v1/agent/checks").properties()) {
             require(checks.contains(check.getKey()), "the catalog lacks check %s on %s", check.getKey(), agent);
         }
