@@ -151,7 +151,15 @@ final class PublishScriptTest {
     void collectsNativeExecutableOnlyIfItsJobUploadedIt(boolean isUploaded) throws IOException {
         String tarball = "registry-native-1.2.0-rc.1-x86_64.tar.gz";
         String testKit = "test-kit/io/github/acme/registry/test-kit/1.2.0/test-kit-1.2.0";
-        write("CHANGELOG.md", "## 1.2.0\n\nSee the [guide](docs/guide.md).\n");
+        write("CHANGELOG.md", """
+                ## 1.2.0
+
+                See the [guide](docs/guide.md).
+
+                ## Upgrade from a development build
+
+                Rename a setting.
+                """);
         for (String part : List.of("x86_64/SHA256SUMS", "aarch64/SHA256SUMS", testKit + ".jar", testKit + ".pom")) {
             write("target/parts/release-" + part, "");
         }
@@ -166,7 +174,8 @@ final class PublishScriptTest {
         assertThat(checksums.contains(tarball)).as(checksums).isEqualTo(isUploaded);
         assertThat(directory.resolve("target/publish/notes.md"))
                 .content()
-                .contains("/Acme/Tools/blob/main/docs/guide.md)");
+                .contains("/Acme/Tools/blob/main/docs/guide.md)")
+                .doesNotContain("development build", "Rename a setting");
     }
 
     @Test
