@@ -1,6 +1,7 @@
 package registry.haproxy.config;
 
 import java.io.Reader;
+import java.util.Set;
 import java.util.regex.Pattern;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.events.ScalarEvent;
@@ -22,6 +23,9 @@ final class Yaml11Factory extends YAMLFactory {
     private static final Pattern INTEGER =
             Pattern.compile("[-+]?(0|[1-9][0-9_]*|0_*[0-7][0-7_]*|0b_*[01][01_]*|0x_*\\p{XDigit}[\\p{XDigit}_]*)");
 
+    /** The tags whose values are read like unquoted ones. LibYAML writes {@code ! "5"} if it must quote a number. */
+    private static final Set<String> RESOLVED_TAGS = Set.of("!", "tag:yaml.org,2002:bool");
+
     @Override
     protected YAMLParser _createParser(ObjectReadContext context, IOContext io, Reader text) {
         int features = context.getStreamReadFeatures(_streamReadFeatures);
@@ -29,7 +33,8 @@ final class Yaml11Factory extends YAMLFactory {
             @Override
             protected JsonToken _decodeScalar(ScalarEvent scalar) {
                 JsonToken token = super._decodeScalar(scalar);
-                if (!scalar.getImplicit().canOmitTagInPlainScalar()) {
+                if (!scalar.getImplicit().canOmitTagInPlainScalar()
+                        && scalar.getTag().filter(RESOLVED_TAGS::contains).isEmpty()) {
                     return token;
                 }
                 String word = scalar.getValue();

@@ -18,6 +18,7 @@ class ConfigDocumentTest {
             [~, null, NULL]                        | [null,null,null]
             [10_000, +1, 010, 0x1F, 0b11]          | [10000,1,8,31,3]
             ['yes', "1", !!str on, y, n, oFF]      | ["yes","1","on","y","n","oFF"]
+            [! "5", ! on, !!bool yes, !!int "5"]   | [5,true,true,5]
             [089, 0o17, 80:30, 1.10, 2026-01-01]   | ["089","0o17","80:30","1.10","2026-01-01"]
             """)
     void readsUnquotedWordsAsYaml11(String yaml, String json) {
