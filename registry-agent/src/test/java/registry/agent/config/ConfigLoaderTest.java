@@ -327,6 +327,7 @@ class ConfigLoaderTest {
                 "{\"check\": {\"name\": \"a\", \"script\": \"x\", \"args\": [\"y\"], \"interval\": \"1s\"}} | failed to parse f.json: check: expected \"args\" or \"script\", not both",
                 "{\"server\": \"yes\"} | failed to parse f.json: server: \"yes\", expected true or false",
                 "{\"ports\": {\"http\": 65536}} | failed to parse f.json: ports.http: 65536, expected a port from 1 to 65535, or -1 to disable it",
+                "{\"ports\": {\"http\": -3000000000}} | failed to parse f.json: ports.http: -3000000000, expected a port from 1 to 65535, or -1 to disable it",
                 "{\"ports\": 1} | failed to parse f.json: ports: a number, expected an object",
                 "{\"node_meta\": {\"a\": 1}} | failed to parse f.json: node_meta.a: a number, expected a string",
                 "[] | failed to parse f.json: a list, expected an object",

@@ -121,6 +121,15 @@ class DatacenterFailoverClientTest {
     }
 
     @Test
+    void ignoresHeaderNamedStatusInCheckDefinition() throws InterruptedException {
+        near.unreachable = true;
+        local.unfiltered = """
+                [{"Checks": [{"Definition": {"Header": {"Status": ["critical"]}}, "Status": "passing"}]}]""";
+        assertThat(text(read(ServerRequest.of(HealthEndpoint.SERVICE, Credential.NONE, "web"))))
+                .isEqualTo(local.unfiltered);
+    }
+
+    @Test
     void rejectsWritesToAnyDatacenter() {
         var write = ServerRequest.of(KvEndpoint.PUT, Credential.NONE, "a").withBody(new byte[1]);
         assertThatThrownBy(() -> any.call(write))
