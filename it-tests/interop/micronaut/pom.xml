@@ -4,7 +4,7 @@
   <parent>
     <groupId>io.micronaut.platform</groupId>
     <artifactId>micronaut-parent</artifactId>
-    <version>5.2.5</version>
+    <version>4.10.8</version>
   </parent>
   <groupId>registry</groupId>
   <artifactId>interop-micronaut</artifactId>
