@@ -21,6 +21,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import registry.api.HaproxyReport;
 import registry.api.HaproxyReport.Backend;
 import registry.api.HaproxyReport.Difference;
 import registry.api.HealthChange;
@@ -353,18 +354,39 @@ final class HealthEvaluator {
                         && !service.symptoms().isEmpty());
     }
 
-    /** Returns the nodes whose problems alone have left a backend's service without a healthy instance. */
+    /** Returns the nodes whose problems alone have left a backend without a usable instance. */
     private List<String> nodesCausingFailover(Backend backend) {
         ServiceEvaluator.Service service = services.get(Keys.fold(backend.service()));
         if (!backend.isLocal()
                 || service == null
-                || service.kind() != null
-                || service.health().healthy() > 0) {
+                || (service.kind() != null && service.health().healthy() == 0)) {
             return List.of();
         }
-        return service.departedNode().isEmpty()
-                ? service.failures().stream().map(each -> each.check().node()).toList()
-                : List.of(service.departedNode());
+        if (!service.departedNode().isEmpty()) {
+            return List.of(service.departedNode());
+        }
+        // HAProxy keeps using the instances of a node that has only a warning.
+        List<String> failedNodes = service.failures().stream()
+                .filter(each -> each.isOfNode() && each.check().isCritical())
+                .map(each -> each.check().node())
+                .toList();
+        if (service.health().healthy() == 0
+                && failedNodes.size() == service.failures().size()) {
+            return failedNodes;
+        }
+        // The backend may select only some of the service's instances.
+        List<String> selected = Stream.concat(
+                        backend.excluded().stream(), backend.servers().stream().map(HaproxyReport.Server::instance))
+                .toList();
+        boolean haveAllFailed =
+                selected.stream().allMatch(instance -> failedNodes.stream().anyMatch(node -> isOn(node, instance)));
+        return failedNodes.stream()
+                .filter(node -> haveAllFailed && selected.stream().anyMatch(instance -> isOn(node, instance)))
+                .toList();
+    }
+
+    private static boolean isOn(String node, String reportedInstance) {
+        return reportedInstance.startsWith(HaproxyReport.instanceName(node, ""));
     }
 
     /** The services and HAProxy problems that one failed or departed node explains. */

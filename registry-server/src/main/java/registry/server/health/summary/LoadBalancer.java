@@ -176,9 +176,9 @@ record LoadBalancer(
         Problem problem = problem(Kind.HAPROXY_FAILED_OVER, DEGRADED, "has failed over to a backup", detail)
                 .withAdvice(CHECK_SELECTION)
                 .withNodes(List.of(node()))
-                .withServices(backends.stream().map(Backend::service).distinct().toList())
-                .withSymptoms(backends.stream().map(this::failoverSymptom).toList());
-        return Optional.of(withTopic(problem, "failover"));
+                .withServices(backends.stream().map(Backend::service).distinct().toList());
+        return Optional.of(withTopic(problem, "failover")
+                .withSymptoms(backends.stream().map(this::failoverSymptom).toList()));
     }
 
     static String describeFailover(Backend backend) {

@@ -104,6 +104,42 @@ class DisappearanceTest {
         assertThat(problem.symptoms()).extracting(Symptom::part).contains("backup:db");
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            "excluded": ["a/db"]                                     | true
+            "servers": [{"instance": "a/db"}]                        | true
+            "excluded": ["a/db"], "servers": [{"instance": "ab/db"}] | false
+            "excluded": []                                           | false
+            """)
+    void problemOfNodeIncludesFailoverOfSubsetThatRanOnlyOnIt(String selection, boolean isExplained) {
+        register("a", "db", "passing");
+        register("ab", "db", "passing");
+        publishBackends("lb", "", true, List.of("""
+                {"key": "blue", "service": "db", "routed": true, "backup": "spare", %s}
+                """.formatted(selection)));
+
+        setNode("a", "critical");
+
+        assertThat(problems()).hasSize(isExplained ? 1 : 2).contains("node_unreachable degraded [db]");
+        assertThat(summary().problems().stream().flatMap(each -> each.symptoms().stream()))
+                .extracting(Symptom::part)
+                .containsOnlyOnce("backup:blue");
+    }
+
+    @Test
+    void warningOfNodeDoesNotExplainFailover() {
+        register("a", "db", "passing");
+        publishBackends("lb", "", true, List.of("""
+                {"key": "db", "service": "db", "routed": true, "backup": "spare"}
+                """));
+
+        test.registerAsAgent("""
+                {"Node": "a", "Address": "x", "Checks": [{"CheckID": "disk", "Status": "warning"}]}
+                """);
+
+        assertThat(problems()).contains("haproxy_failed_over degraded [db]");
+    }
+
     @Test
     void serviceThatLeavesWithItsNodeIsDownUntilItReturns() {
         register("a", "db", "passing");
