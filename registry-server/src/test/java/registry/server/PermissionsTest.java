@@ -20,6 +20,7 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import registry.api.AclDenial;
 import registry.api.ApiException;
 import registry.api.KvWrite;
 import registry.api.Session;
@@ -36,6 +37,7 @@ import registry.server.acl.AclEndpoint;
 import registry.server.config.AclConfig;
 import registry.server.health.UiEndpoint;
 import registry.server.health.summary.HealthSummaryEndpoint;
+import registry.server.kv.KvEndpoint;
 import registry.server.members.AgentNodeEndpoint;
 import registry.server.operator.StatusEndpoint;
 import registry.server.preparedquery.QueryEndpoint;
@@ -742,6 +744,25 @@ class PermissionsTest {
                         .isTrue();
             }
             assertThat(failures).isEmpty();
+        }
+    }
+
+    @Test
+    void deniedReadCountsOnceAlthoughItIsFirstTriedWithoutBlocking() {
+        var config = AclConfig.enabledWith(DefaultPolicy.DENY).withInitialManagement("root");
+        try (var test = new TestServer(directory, config)) {
+            await().ignoreExceptions()
+                    .until(() -> test.text("GET /v1/acl/token/self", "", "token=root")
+                            .contains("root"));
+            var read = ServerRequest.of(KvEndpoint.GET, Credential.NONE, "once/only");
+
+            assertThat(test.server.tryQuery(read)).isNull();
+            assertThatThrownBy(() -> test.server.call(read)).hasMessageContaining("Permission denied");
+
+            assertThat(AclDenials.all())
+                    .filteredOn(each -> each.name().equals("once/only"))
+                    .extracting(AclDenial::count)
+                    .containsExactly(1L);
         }
     }
 

@@ -1,8 +1,11 @@
 package registry.common.acl;
 
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.api.AclDenial;
@@ -27,11 +30,32 @@ public final class AclDenials {
 
     private static final BoundedCache<MissingPermission, Occurrences> COUNTS = new BoundedCache<>(MAX_BYTES);
 
+    /** The denials of the current {@link #attempt}. */
+    private static final ScopedValue<List<MissingPermission>> PENDING = ScopedValue.newInstance();
+
     private AclDenials() {}
+
+    /**
+     * Runs an attempt at a request that is repeated if the attempt returns null. The attempt's denials are then not
+     * recorded, so that the request counts once.
+     */
+    public static <T> @Nullable T attempt(Supplier<@Nullable T> attempt) {
+        List<MissingPermission> denials = new ArrayList<>();
+        T result = ScopedValue.where(PENDING, denials).call(attempt::get);
+        if (result != null) {
+            denials.forEach(AclDenials::increment);
+        }
+        return result;
+    }
 
     /** Records the permission that a denied request lacked. Its name is a prefix if {@code prefix} is true. */
     static void recordDenied(String accessor, Permission permission, boolean prefix) {
-        increment(truncated(accessor, permission, prefix));
+        MissingPermission missing = truncated(accessor, permission, prefix);
+        if (PENDING.isBound()) {
+            PENDING.get().add(missing);
+        } else {
+            increment(missing);
+        }
     }
 
     /** Like {@link #recordDenied}, for a request that warn mode allowed. Logs the first occurrence. */

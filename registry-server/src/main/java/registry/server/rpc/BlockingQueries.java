@@ -9,6 +9,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
+import registry.common.acl.AclDenials;
 import registry.common.acl.Authorizer;
 import registry.common.acl.CompiledPolicy;
 import registry.common.limit.MemoryBudget;
@@ -116,7 +117,7 @@ public final class BlockingQueries implements AutoCloseable {
      * {@link ServerClient#tryQuery}.
      */
     public @Nullable ApiResponse readNow(ServerRequest request) {
-        return responder.respondNow(request);
+        return AclDenials.attempt(() -> responder.respondNow(request));
     }
 
     /** Returns whether this server can currently satisfy the consistency mode of a read. */
