@@ -22,3 +22,14 @@ test('a backend can be affected by what the summary or its report omits', () => 
     assert.ok(selectsUnhealthy({...BACKEND, excluded: ['n1/b']}, stateWith('c', 2)));
     assert.ok(selectsUnhealthy({...BACKEND, servers: [], detailsOmitted: true}, stateWith('c')));
 });
+
+test('a backend is affected by an instance whose name its report escapes or truncates', () => {
+    const reported = {
+        ['x'.repeat(77)]: `n1/${'x'.repeat(77)}`,
+        ['x'.repeat(78)]: `n1/${'x'.repeat(77)}… (81 characters)`,
+        'café\\1': String.raw`n1/caf\u00e9\\1`,
+    };
+    for (const [id, name] of Object.entries(reported)) {
+        assert.ok(selectsUnhealthy({...BACKEND, excluded: [name]}, stateWith(id)), name);
+    }
+});

@@ -31,7 +31,7 @@ final class UiHistoryIT {
               public: {bind: "127.0.0.1:%d", default: api}
             services:
               api: {backup: web-green}
-              web-blue: {service: web, tags: [blue]}
+              web-blue: {service: web, tags: [blue], drain: 1s}
               web-green: {service: web, tags: [green]}
             """;
 
@@ -205,6 +205,22 @@ final class UiHistoryIT {
         assertThat(browser.texts("tr:has(.passing)")).hasSize(2).noneMatch(row -> row.contains("degraded"));
         assertValuesAreNotSplitOnTablet();
         server.put("/v1/agent/check/pass/service:web-2", "");
+    }
+
+    @Test
+    void backendKeepsDrainedInstanceWhoseNameItsReportTruncates() throws Exception {
+        String id = "web-" + "0123456789".repeat(8);
+        registerWeb(id, "blue");
+        open("#/services/web");
+        browser.awaitText(".target a", "web-0123456789");
+
+        server.put("/v1/agent/service/maintenance/" + id + "?enable=true", "");
+
+        browser.awaitText(".target", "Excluded: maintenance");
+        browser.awaitText(".backend:not(.passing)", "web-blue");
+        browser.awaitText(".backend.passing", "web-green");
+        server.put("/v1/agent/service/deregister/" + id, "");
+        browser.awaitTexts(".target b", "s1/web-1", "s1/web-2", "s1/web-3");
     }
 
     @Test

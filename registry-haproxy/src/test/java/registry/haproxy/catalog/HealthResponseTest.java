@@ -88,6 +88,16 @@ class HealthResponseTest {
     }
 
     @Test
+    void excludesInstanceInMaintenance() throws IOException {
+        String checks = "},\"Checks\":[{\"CheckID\":\"_node_maintenance\",\"Status\":\"critical\"}]";
+
+        HealthResponse response = parse("", entry("a", "10.0.0.1", "80", checks), plain("b", "10.0.0.2", "80"));
+
+        assertThat(response.instances()).hasSize(2);
+        assertThat(response.excluded()).containsExactly("n1/a");
+    }
+
+    @Test
     void prefersServiceAddressToNodeAddress() throws IOException {
         HealthResponse response = parse("", plain("a", "", "80"), plain("b", "::1", "81"));
         assertThat(response.instances())

@@ -6,6 +6,7 @@ import {
     backendStatus,
     haproxyReports,
     isUnavailable,
+    reportedName,
     reportStatus,
 } from '../lib/haproxy-reports.js';
 import {html} from '../lib/html.js';
@@ -50,9 +51,6 @@ export function Traffic({service, entries}) {
         && html`<${Section} title="Traffic" controls=${controls}>${diagrams}<//>`;
 }
 
-/** Returns the name that registry-haproxy reports use for an instance. */
-const reportedName = ({Node, Service}) => `${Node.Node}/${Service.ID}`;
-
 /** Returns the backend's servers and the instances that it excludes, largest share first. */
 function targetsOf(backend, entries) {
     const weightOf = server => server.state === 'up' ? server.weight : 0;
@@ -72,7 +70,7 @@ function targetsOf(backend, entries) {
         add(server, address, state, {reason}));
     for (const entry of entries) {
         const {Node, Service} = entry;
-        const name = reportedName(entry);
+        const name = reportedName(Node.Node, Service.ID);
         const status = combinedStatus(entry.Checks);
         if (!targets.has(name) && excluded.has(name)) {
             const address = formatAddress(Service.Address || Node.Address, Service.Port);

@@ -122,11 +122,22 @@ export const isUnavailable = ({up, backup}) => up === 0 && !backup;
 
 export const differsFromCatalog = ({differences, stale}) => differences.length > 0 || stale;
 
+const MAX_REPORTED_NAME_LENGTH = 80;
+const ESCAPES = {'\n': '\\n', '\r': '\\r', '\t': '\\t', '\\': '\\\\'};
+
+/** Returns the escaped and truncated name of an instance. See HaproxyReport.instanceName. */
+export function reportedName(node, id) {
+    const name = `${node}/${id}`;
+    const shown = name.slice(0, MAX_REPORTED_NAME_LENGTH).replace(/[^ -~]|\\/g, unit =>
+        ESCAPES[unit] ?? `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
+    return name.length > MAX_REPORTED_NAME_LENGTH ? `${shown}… (${name.length} characters)` : shown;
+}
+
 /** Returns whether a backend selects any of the unhealthy instances of its service. */
 export function selectsUnhealthy({servers, excluded, drained, detailsOmitted}, state) {
     const selected = new Set([...servers.map(server => server.instance), ...excluded]);
     const unhealthy = new Set(state.Causes
-        .flatMap(({Node, Instances}) => Instances.map(id => `${Node}/${id}`)));
+        .flatMap(({Node, Instances}) => Instances.map(id => reportedName(Node, id))));
     // The summary lists a limited number of causes.
     const hasUnlisted = unhealthy.size < state.Instances - state.Healthy;
     return detailsOmitted || !selected.isDisjointFrom(unhealthy)
