@@ -17,19 +17,20 @@ import registry.it.fixture.Browser;
 
 /** Tests that the lists of the web UI stay readable on a tablet, and claim nothing while they load. */
 final class UiListsIT {
-    private static final String NODE = "ip-10-123-145-167.eu-central-1.internal";
+    private static final String NODE = "ip-10-123-145-167.eu-central-1.compute.production.example.internal";
 
     /**
      * A script that returns the text of each cell that overflows, and each word that is split across lines. A line may
-     * end after a hyphen, and anywhere in a word that is longer than an IPv4 address with its port or has a build's
-     * hash.
+     * end after a hyphen, after a dot in a link, and anywhere in a word that is longer than an IPv4 address with its
+     * port or has a build's hash.
      */
     private static final String FIND_UNREADABLE = """
             [...document.querySelectorAll('tr, th, td')].flatMap(cell => {
                 const found = cell.scrollWidth > cell.clientWidth ? ['overflow: ' + cell.innerText] : [];
                 const texts = document.createTreeWalker(cell, NodeFilter.SHOW_TEXT);
                 while (cell.tagName !== 'TR' && texts.nextNode()) {
-                    for (const {0: word, index} of texts.currentNode.data.matchAll(/[^\\s-]+/g)) {
+                    const words = texts.currentNode.parentElement.closest('a') ? /[^\\s.-]+/g : /[^\\s-]+/g;
+                    for (const {0: word, index} of texts.currentNode.data.matchAll(words)) {
                         const range = new Range();
                         range.setStart(texts.currentNode, index);
                         range.setEnd(texts.currentNode, index + word.length);

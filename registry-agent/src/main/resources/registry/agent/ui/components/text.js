@@ -8,9 +8,13 @@ import {displayedTime} from '../lib/store.js';
 /** Untrusted text, isolated so that it cannot change the direction of the text around it. */
 export const Name = ({text}) => html`<bdi>${sanitize(text)}</bdi>`;
 
+/** Lets a long host name wrap after its dots, instead of within a word. */
+const withLineBreaks = text => sanitize(text).split(/(?<=\.)(?=[a-z])/i)
+    .map((part, position) => position === 0 ? part : [html`<wbr/>`, part]);
+
 /** A link with untrusted text. The j and k keys move between the links that are `primary`. */
-export const Link = ({href, text, primary}) =>
-    html`<a class=${primary ? 'row-link' : null} href=${href}><${Name} text=${text}/></a>`;
+export const Link = ({href, text, primary}) => html`
+    <a class=${primary ? 'row-link' : null} href=${href}><bdi>${withLineBreaks(text)}</bdi></a>`;
 
 export const ServiceLink = ({name, primary}) =>
     html`<${Link} href=${serviceHref(name)} text=${name} primary=${primary}/>`;
