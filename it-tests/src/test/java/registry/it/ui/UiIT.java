@@ -367,6 +367,20 @@ final class UiIT {
     }
 
     @Test
+    void dialogForRemovingNodeNamesItsCurrentServices() throws Exception {
+        registerExternal("retired", services("archive"));
+        open("#/nodes/retired");
+        browser.click("button", "Remove node");
+        browser.awaitText("dialog", "instances of archive.");
+
+        registerExternal("retired", services("ledger"));
+
+        browser.awaitText("dialog", "instances of archive, ledger.");
+        browser.click("dialog button", "Cancel");
+        deregister("retired");
+    }
+
+    @Test
     void sortsTableByClickedColumn() throws Exception {
         registerExternal("sort-host", services("sort-10", "sort-9", "sort-11"));
         open("#/services?q=sort-");

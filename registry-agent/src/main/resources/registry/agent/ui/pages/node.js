@@ -44,7 +44,8 @@ function Node({params: [requestedName], search}) {
             breadcrumbs=${[html`<a href="#/nodes">Nodes</a>`]}>
             ${node && html`
                 <${MaintenanceAction} node=${name} checks=${checks}/>
-                <${RemoveNodeAction} name=${name} checks=${checks} instances=${node.Services}/>`}
+                <${RemoveNodeAction} name=${name} checks=${checks}
+                    path=${nodePath(requestedName)}/>`}
         <//>
         <${ProblemSection} problems=${problems}/>
         ${node
@@ -83,7 +84,7 @@ function NodeDetails({result, checks, history, search}) {
 const agentCheckIn = checks => checks.find(check => check.CheckID === SERF_HEALTH);
 
 /** Removes a node whose agent has failed, or an external node, which has no agent. */
-function RemoveNodeAction({name, checks, instances}) {
+function RemoveNodeAction({name, checks, path}) {
     const agentCheck = agentCheckIn(checks);
     if (agentCheck?.Status === 'passing' || hasNoLeader()) {
         return null;
@@ -103,15 +104,19 @@ function RemoveNodeAction({name, checks, instances}) {
     const command = () => agentCheck
         ? `registry force-leave -prune ${shellArgument(name)}`
         : curlCommand('/v1/catalog/deregister', '-X PUT -d', shellQuote(body));
-    const services = [...new Set(instances.map(instance => instance.Service))];
     return html`
-        <${Action} label="Remove node" destructive run=${run} command=${command}>
+        <${Action} label="Remove node" destructive run=${run} command=${command}
+            liveDetails=${() => describeServices(query(path).data?.Services ?? [])}>
             Removes <b><${Name} text=${name}/></b> with its services and checks from the catalog,
             and invalidates its sessions, which releases or deletes their locked keys.
-            ${services.length > 0 && html`
-                ${' '}This removes its instances of <bdi>${nameList(services, 20)}</bdi>.`}
             ${areAclsEnabled() && ' Services that ACLs hide from you are removed too.'}
             ${serverState(name) && ' The server is also removed from the Raft configuration.'}
             ${agentCheck && ' The node is registered again if its agent rejoins the cluster.'}
         <//>`;
+}
+
+function describeServices(instances) {
+    const services = [...new Set(instances.map(instance => instance.Service))];
+    return services.length > 0
+        && html`${' '}It currently has instances of <bdi>${nameList(services, 20)}</bdi>.`;
 }
