@@ -1,12 +1,10 @@
 package registry.common.os;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import java.io.File;
 import java.io.FileInputStream;
 import java.io.IOException;
-import java.lang.invoke.MethodHandle;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -19,8 +17,6 @@ import java.util.Objects;
  *     does not reuse the ID while the session has members.
  */
 record ProcessSession(long leaderPid) {
-    private static final MethodHandle GETSID = Libc.function("getsid", JAVA_INT, JAVA_INT);
-
     /** The number of process IDs up to which testing each of them is cheaper than listing {@code /proc}. */
     private static final int MAX_TESTED_PIDS = 100;
 
@@ -87,10 +83,6 @@ record ProcessSession(long leaderPid) {
     }
 
     private static int sessionOf(int pid) {
-        try {
-            return (int) GETSID.invokeExact(pid);
-        } catch (Throwable e) {
-            throw new IllegalStateException("failed to read the session of process " + pid, e);
-        }
+        return (int) Libc.call("getsid", pid);
     }
 }

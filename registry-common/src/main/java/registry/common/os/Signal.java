@@ -1,9 +1,5 @@
 package registry.common.os;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-
-import java.lang.invoke.MethodHandle;
-
 /** The signals that this process can send with kill(2). Their numbers are those of Linux on x86-64 and ARM64. */
 public enum Signal {
     /** The null signal, which only tests whether the target exists and may be signaled. */
@@ -16,8 +12,6 @@ public enum Signal {
     TERM(15),
     CONT(18),
     STOP(19);
-
-    private static final MethodHandle SEND = Libc.function("kill", JAVA_INT, JAVA_INT, JAVA_INT);
 
     private final int number;
 
@@ -41,10 +35,7 @@ public enum Signal {
      * @return false if the target does not exist or this process may not signal it
      */
     public boolean send(long pid) {
-        try {
-            return (int) SEND.invokeExact(Math.toIntExact(pid), number) == 0;
-        } catch (Throwable e) {
-            throw new IllegalStateException("failed to send SIG" + this + " to process " + pid, e);
-        }
+        int target = Math.toIntExact(pid);
+        return (int) Libc.call("kill", target, number) == 0;
     }
 }
