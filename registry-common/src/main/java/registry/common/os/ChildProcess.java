@@ -18,12 +18,14 @@ import java.util.concurrent.TimeUnit;
  */
 public final class ChildProcess extends Process {
     private final PosixSpawn.Child child;
+    private final long startNanos;
     private final Optional<ProcessHandle> handle;
     private final CountDownLatch exited = new CountDownLatch(1);
     private volatile int exitStatus;
 
-    private ChildProcess(PosixSpawn.Child child) {
+    private ChildProcess(PosixSpawn.Child child, long startNanos) {
         this.child = child;
+        this.startNanos = startNanos;
         handle = ProcessHandle.of(child.pid());
     }
 
@@ -45,13 +47,15 @@ public final class ChildProcess extends Process {
         if (command.directory() != null) {
             throw new IllegalArgumentException("a child cannot have its own working directory");
         }
+        long startNanos = System.nanoTime();
         var started = new CompletableFuture<ChildProcess>();
         // Both native calls block, and would pin the carrier of a virtual thread.
         DiskIo.EXECUTOR.execute(() -> {
             try {
-                var process = new ChildProcess(PosixSpawn.start(command, isSessionLeader, PosixSpawn.HAS_CLOSE_FROM));
+                PosixSpawn.Child child = PosixSpawn.start(command, isSessionLeader, PosixSpawn.HAS_CLOSE_FROM);
+                var process = new ChildProcess(child, startNanos);
                 started.complete(process);
-                process.exitStatus = PosixSpawn.reap(process.child.pid());
+                process.exitStatus = PosixSpawn.reap(child.pid());
                 process.exited.countDown();
             } catch (Throwable e) {
                 started.completeExceptionally(e);
@@ -65,6 +69,11 @@ public final class ChildProcess extends Process {
             }
             throw e;
         }
+    }
+
+    /** Returns the {@link System#nanoTime} just before the process started. */
+    long startNanos() {
+        return startNanos;
     }
 
     /** Returns empty if {@code /proc} hides the process, as {@code hidepid} does with {@code sudo}. */

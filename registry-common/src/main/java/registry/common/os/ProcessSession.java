@@ -5,9 +5,11 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import java.io.File;
 import java.io.FileInputStream;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.LongSupplier;
 
 /**
  * The session that a process has created with setsid(2). It contains everything that the process has started, including
@@ -20,11 +22,18 @@ record ProcessSession(long leaderPid) {
     /** The number of process IDs up to which testing each of them is cheaper than listing {@code /proc}. */
     private static final int MAX_TESTED_PIDS = 100;
 
-    /** Returns whether any member has not exited. Zombies stay forever in a container without an init process. */
-    boolean isRunning() {
+    /** The IDs cannot complete a cycle faster. Linux provides at least 32,768 by default, and 1,024 for each CPU. */
+    private static final Duration MIN_PID_CYCLE_TIME = Duration.ofMillis(100);
+
+    /**
+     * Returns whether any member has not exited. Zombies stay forever in a container without an init process.
+     *
+     * @param startNanos a {@link System#nanoTime} from before the leader started
+     */
+    boolean isRunning(long startNanos) {
         // A scan can miss a member that forks and exits. The test of the group is atomic.
         boolean hasGroup = Signal.NULL.send(-leaderPid);
-        if (!hasGroup && !mayHaveMembers()) {
+        if (!hasGroup && !mayHaveMembers(startNanos, ProcessSession::lastPid)) {
             return false;
         }
         List<ProcessHandle> members = members();
@@ -35,12 +44,13 @@ record ProcessSession(long leaderPid) {
     }
 
     /**
-     * Tests the IDs that Linux has assigned since the leader's, which are few after a typical script check. This misses
-     * a member only if the IDs have wrapped around, and have just passed the leader's again.
+     * Tests the IDs that Linux has assigned since the leader's, which are few after a typical script check. Returns
+     * true if they are many, or may have wrapped around.
      */
-    private boolean mayHaveMembers() {
-        long lastPid = lastPid();
-        if (lastPid < leaderPid || lastPid > leaderPid + MAX_TESTED_PIDS) {
+    boolean mayHaveMembers(long startNanos, LongSupplier lastPids) {
+        long lastPid = lastPids.getAsLong();
+        boolean mayHaveWrapped = lastPid < leaderPid || System.nanoTime() - startNanos > MIN_PID_CYCLE_TIME.toNanos();
+        if (mayHaveWrapped || lastPid > leaderPid + MAX_TESTED_PIDS) {
             return true;
         }
         for (int pid = (int) leaderPid; pid <= lastPid; pid++) {
@@ -49,7 +59,7 @@ record ProcessSession(long leaderPid) {
             }
         }
         // A member may have forked and exited meanwhile.
-        return lastPid() != lastPid;
+        return lastPids.getAsLong() != lastPid;
     }
 
     /** Returns the most recently assigned process ID, or -1 if the kernel does not report it. See pid_namespaces(7). */

@@ -97,18 +97,17 @@ public final class Subprocesses {
     private static OptionalInt supervise(
             List<String> key, ChildProcess process, OutputTail output, Completion completion)
             throws IOException, InterruptedException {
-        long startNanos = System.nanoTime();
         InputStream pipe = process.getInputStream();
         CountDownLatch end = output.startReading(pipe);
         try {
             boolean isComplete = completion.await();
             if (!isComplete) {
-                kill(key, process, startNanos);
+                kill(key, process);
             }
             awaitOutput(end, pipe);
             return isComplete ? OptionalInt.of(process.exitValue()) : OptionalInt.empty();
         } catch (InterruptedException e) {
-            kill(key, process, startNanos);
+            kill(key, process);
             throw e;
         }
     }
@@ -178,12 +177,12 @@ public final class Subprocesses {
      * Logs a warning the first time that this happens to a command. The end of the output does not show that they are
      * gone, because they may have redirected it.
      */
-    public static void killBackgroundProcesses(List<String> key, Process exited) throws InterruptedException {
+    public static void killBackgroundProcesses(List<String> key, ChildProcess exited) throws InterruptedException {
         awaitOrKillSession(key, exited, System.nanoTime() + BACKGROUND_EXIT_TIMEOUT.toNanos());
     }
 
     /** Returns false if background processes were still running at the deadline, and have been killed. */
-    private static boolean awaitOrKillSession(List<String> key, Process exited, long deadlineNanos)
+    private static boolean awaitOrKillSession(List<String> key, ChildProcess exited, long deadlineNanos)
             throws InterruptedException {
         if (awaitSession(exited, deadlineNanos)) {
             return true;
@@ -206,10 +205,10 @@ public final class Subprocesses {
     }
 
     /** Waits until no process of an exited command's session is running. Returns false at the deadline. */
-    private static boolean awaitSession(Process exited, long deadlineNanos) throws InterruptedException {
+    private static boolean awaitSession(ChildProcess exited, long deadlineNanos) throws InterruptedException {
         var session = new ProcessSession(exited.pid());
         long startNanos = System.nanoTime();
-        while (session.isRunning()) {
+        while (session.isRunning(exited.startNanos())) {
             long nowNanos = System.nanoTime();
             if (nowNanos - deadlineNanos >= 0) {
                 return false;
@@ -226,10 +225,6 @@ public final class Subprocesses {
      * already exited, kills only its session, and ignores any survivors.
      */
     public static void kill(List<String> key, ChildProcess process) {
-        kill(key, process, System.nanoTime());
-    }
-
-    private static void kill(List<String> key, ChildProcess process, long startNanos) {
         var session = new ProcessSession(process.pid());
         if (!process.isAlive()) {
             session.kill();
@@ -240,6 +235,6 @@ public final class Subprocesses {
         process.destroyForcibly();
         others.addAll(session.kill());
         others.forEach(ProcessHandle::destroyForcibly);
-        SURVIVORS.add(key, process, others, startNanos);
+        SURVIVORS.add(key, process, others, process.startNanos());
     }
 }
