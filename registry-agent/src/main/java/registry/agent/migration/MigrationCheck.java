@@ -11,13 +11,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.agent.autojoin.AutoJoinEntry;
 import registry.agent.autojoin.NoAddressesException;
+import registry.agent.config.AclOmissionCheck;
 import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
 import registry.agent.datadir.ConsulFingerprint;
 import registry.agent.datadir.ConsulMigration;
 import registry.agent.gossip.seed.IsolationCheck;
-import registry.agent.token.AclOmissionCheck;
 import registry.common.os.DurableFiles;
 import tools.jackson.databind.JsonNode;
 

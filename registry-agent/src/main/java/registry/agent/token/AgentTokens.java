@@ -117,7 +117,7 @@ public final class AgentTokens {
     }
 
     /** Returns what {@link #isAclEnabled} would return in a data directory. */
-    static boolean wasAclEnabled(Path dataDir) {
+    public static boolean wasAclEnabled(Path dataDir) {
         return Files.exists(dataDir.resolve(ACL_MARKER_FILE));
     }
 

@@ -1,8 +1,8 @@
-package registry.agent.token;
+package registry.agent.config;
 
 import java.nio.file.Path;
 import java.util.Optional;
-import registry.agent.config.AgentConfig;
+import registry.agent.token.AgentTokens;
 import registry.server.config.AclConfig;
 
 /**
