@@ -25,6 +25,8 @@ import tools.jackson.databind.annotation.JsonNaming;
  * @param node the node of the controller. Like {@code reportedAt}, it is set only in the KV store.
  * @param stopped whether this is the final report of a process that stopped normally
  * @param problemBackend the key of the backend whose lack of a server is the {@code problem}
+ * @param transitionalServices the services whose backend is being added, or was removed and may still have connections.
+ *     {@link Applied#ANY} stands for any service.
  * @param omittedServices the number of backends that did not fit in the KV store
  */
 @JsonNaming(LowerCamelCaseStrategy.class)
@@ -50,6 +52,7 @@ public record HaproxyReport(
         List<String> unpublishedServices,
         Map<String, Instant> expiringCertificates,
         List<Backend> services,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> transitionalServices,
         @JsonInclude(JsonInclude.Include.NON_DEFAULT) int omittedServices) {
     /** The KV prefix of the reports. The node and the data directory follow it. */
     public static final String KV_PREFIX = "registry-haproxy/";
@@ -75,6 +78,10 @@ public record HaproxyReport(
     /** Returns whether HAProxy was serving requests at the time of this report. */
     public boolean wasServing() {
         return serving || (problem == null && !stopped);
+    }
+
+    public boolean isTransitional(String service) {
+        return Applied.lists(transitionalServices, service);
     }
 
     /** Returns a copy for the KV store. */
@@ -134,6 +141,7 @@ public record HaproxyReport(
         public List<String> unpublishedServices = List.of();
         public Map<String, Instant> expiringCertificates = Map.of();
         public List<Backend> services = List.of();
+        public List<String> transitionalServices = List.of();
         public int omittedServices;
 
         private Builder() {}
@@ -160,6 +168,7 @@ public record HaproxyReport(
             unpublishedServices = report.unpublishedServices;
             expiringCertificates = report.expiringCertificates;
             services = report.services;
+            transitionalServices = report.transitionalServices;
             omittedServices = report.omittedServices;
         }
 
@@ -186,6 +195,7 @@ public record HaproxyReport(
                     unpublishedServices,
                     expiringCertificates,
                     services,
+                    transitionalServices,
                     omittedServices);
         }
     }

@@ -102,6 +102,8 @@ final class HaproxyController implements AutoCloseable {
         reconciler = new Reconciler(
                 config, desired, catalogWatches::watch, probe, board, Clock.SYSTEM, this::onPass, this::onCrash);
         publisher = new ReportPublisher(dataDir, catalogWatches::clients, board::latest, Clock.SYSTEM);
+        // The servers should learn of a new backend before HAProxy has loaded it.
+        board.onTransition(publisher::wake);
         publishWatch = Thread.ofVirtual()
                 .name("published-services")
                 .unstarted(new ServiceListWatch(

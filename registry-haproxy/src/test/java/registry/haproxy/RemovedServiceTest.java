@@ -1,5 +1,6 @@
 package registry.haproxy;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -8,11 +9,14 @@ import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.net.Socket;
 import java.nio.file.Files;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.api.HaproxyReport;
+import registry.api.json.Json;
 
 /**
  * Tests replacing and renaming a service. Clients must be able to finish their requests, and the old backend must not
@@ -44,9 +48,12 @@ final class RemovedServiceTest extends ControllerFixture {
                 await().until(() -> status().contains("\"reloads\": 1"));
                 assertThat(httpGet(frontend, "x", "/")).endsWith("green");
                 assertThat(request(idle, "/", "")).startsWith("HTTP/1.1 200").endsWith("green");
+                await().until(() -> Json.read(status().getBytes(UTF_8), HaproxyReport.class)
+                        .transitionalServices()
+                        .equals(List.of("blue")));
                 blue.release();
                 assertThat(running.get(WAIT_SECONDS, SECONDS)).endsWith("blue");
-                assertThat(status()).doesNotContain("\"blue\"");
+                await().until(() -> !status().contains("\"blue\""));
             }
         }
     }

@@ -100,6 +100,17 @@ class BackendStatusTest {
     }
 
     @Test
+    void backendThatIsBeingAddedOrRemovedDelaysOnlyTheDrainOfItsService() {
+        setMaintenance(true);
+        publish("lb1", backend("db", null, current()), r -> r.transitionalServices = List.of("WEB"));
+        publish("lb2", backend("db", null, current()), r -> r.transitionalServices = List.of("shop"));
+        assertThat(read(SERVICE_RULES, "web")).containsExactly(new BackendStatus("lb1", "", State.DRAINING));
+
+        setMaintenance(false);
+        assertThat(states()).isEmpty();
+    }
+
+    @Test
     void distinguishesSilentFromStoppedHaproxy() {
         setMaintenance(true);
         report("lb1", List.of(), List.of());

@@ -77,12 +77,7 @@ record AppliedState(
                 addresses.add(slot.endpoint());
             }
         }
-        oldWorkers.forEach((backend, used) -> {
-            // A backend that the worker lacks may be this one under its former name.
-            if (backend.equals(key) || worker.slots(backend).isEmpty()) {
-                addresses.addAll(used);
-            }
-        });
+        addresses.addAll(oldWorkers.getOrDefault(key, Set.of()));
         return addresses;
     }
 
@@ -106,7 +101,7 @@ record AppliedState(
         return pending;
     }
 
-    private static List<String> bounded(Collection<String> names) {
+    static List<String> bounded(Collection<String> names) {
         return names.size() > MAX_NAMES || names.contains(Applied.ANY) ? List.of(Applied.ANY) : List.copyOf(names);
     }
 }

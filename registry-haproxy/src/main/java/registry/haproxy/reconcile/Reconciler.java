@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -100,6 +101,7 @@ public final class Reconciler implements AutoCloseable {
     private final OldWorkers oldWorkers;
     private final StatusMonitor monitor;
     private final SlotHistory history = new SlotHistory();
+    private final TransitionalServices transitional = new TransitionalServices();
 
     // Without a limit, a flapping instance would produce thousands of log lines.
     private final LogRateLimiter changeLog = new LogRateLimiter(Duration.ofSeconds(10));
@@ -413,10 +415,10 @@ public final class Reconciler implements AutoCloseable {
         if (master != null && seen.processes() != null && loaded != null && !reload.isLoading()) {
             oldWorkers.closeDueConnections(master, seen.processes(), worker, loaded, plan.services(), now);
             if (oldWorkers.hasReadOldWorkers() && !seen.processes().isReplacing(worker.pid())) {
-                recordApplied(plan, worker, oldWorkers.addressesInUse(seen.processes(), worker));
+                recordApplied(plan, worker, loaded, oldWorkers.addressesInUse(seen.processes(), worker));
             }
         } else if (master == null && loaded != null) {
-            recordApplied(plan, worker, Map.of());
+            recordApplied(plan, worker, loaded, Map.of());
         }
         // Save the result of a first check promptly, because a reload would discard it.
         boolean awaitsCheck =
@@ -427,7 +429,8 @@ public final class Reconciler implements AutoCloseable {
                 || !plan.handovers().isEmpty();
     }
 
-    private void recordApplied(Plan plan, Worker worker, Map<String, Set<Endpoint>> usedByOldWorkers) {
+    private void recordApplied(
+            Plan plan, Worker worker, Structure loaded, Map<String, Set<Endpoint>> usedByOldWorkers) {
         ConfigRenderer renderer = configs.current();
         // Only the master knows whether there are old workers. Without it, an instance is busy for its whole drain.
         boolean hasMaster = plan.seen().hasMaster();
@@ -437,6 +440,13 @@ public final class Reconciler implements AutoCloseable {
                         usedByOldWorkers,
                         backend -> !hasMaster || renderer.usesDrainingServers(backend))
                 .of(plan.services());
+        Set<String> inUse = new HashSet<>(usedByOldWorkers.keySet());
+        loaded.services().forEach(service -> inUse.add(service.key()));
+        transitional.retain(configsOf(plan), applied, inUse);
+    }
+
+    private static List<ServiceConfig> configsOf(Plan plan) {
+        return plan.services().stream().map(View::service).toList();
     }
 
     private void saveTriedEdit(List<String> problems) {
@@ -531,6 +541,10 @@ public final class Reconciler implements AutoCloseable {
                 target == null ? 0 : (loaded == null || loaded.hasSameSource(target) ? target : loaded).version(),
                 lastPlan == null ? List.of() : lastPlan.services(),
                 applied,
+                lastPlan == null
+                        ? List.of()
+                        : transitional.update(
+                                configsOf(lastPlan), lastPlan.target().services()),
                 lastPlan == null ? null : lastPlan.seen().worker(),
                 lastPlan != null && lastPlan.isConverged() && !reload.isLoading() && problems.isEmpty(),
                 reload.reloads(),

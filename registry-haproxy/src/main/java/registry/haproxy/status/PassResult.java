@@ -14,6 +14,7 @@ import registry.haproxy.runtime.Worker;
  *
  * @param desiredVersion the version that HAProxy should run, or 0 if no pass has succeeded
  * @param applied how far HAProxy has followed the catalog, by backend
+ * @param transitionalServices see {@link registry.api.HaproxyReport#transitionalServices}
  * @param worker the worker at the start of the pass, or null if none responded
  * @param reloads the number of reloads since startup
  * @param isLoading whether a reload is in progress
@@ -26,6 +27,7 @@ public record PassResult(
         long desiredVersion,
         List<View> services,
         Map<String, Applied> applied,
+        List<String> transitionalServices,
         @Nullable Worker worker,
         boolean isInSync,
         long reloads,

@@ -115,6 +115,11 @@ public final class ReportPublisher implements AutoCloseable {
         loop.start();
     }
 
+    /** Publishes a changed report without waiting for the next interval. */
+    public void wake() {
+        loop.wake();
+    }
+
     /** Publishes the report if it has changed. An unchanged one is refreshed once a minute. */
     private Duration step(long now) throws InterruptedException {
         return publish(now) ? PUBLISH_INTERVAL : RETRY_DELAY;

@@ -51,9 +51,15 @@ public final class StatusBoard {
     private long errors;
     private Map<String, Instant> expiringCertificates = Map.of();
     private volatile HaproxyReport latest = HaproxyReport.of(_ -> {});
+    private volatile Runnable onTransition = () -> {};
 
     public StatusBoard(Path dataDir) {
         this.file = dataDir.resolve(FILE);
+    }
+
+    /** Sets the listener for changes of {@link HaproxyReport#transitionalServices}. May be called from any thread. */
+    public void onTransition(Runnable listener) {
+        onTransition = listener;
     }
 
     /** Reads the last report from a data directory. Returns empty if there is none. */
@@ -146,7 +152,11 @@ public final class StatusBoard {
             r.unpublishedServices = config.unpublishedServices();
             r.expiringCertificates = expiringCertificates;
             r.services = backends;
+            r.transitionalServices = pass.transitionalServices();
         });
+        if (!latest.transitionalServices().equals(previous.transitionalServices())) {
+            onTransition.run();
+        }
         return !latest.equals(previous);
     }
 

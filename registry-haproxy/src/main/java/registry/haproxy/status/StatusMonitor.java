@@ -68,7 +68,9 @@ public final class StatusMonitor implements AutoCloseable {
         isLoading = pass.isLoading();
         if (previous == null) {
             loop.start();
-        } else if (previous.renderer() != pass.renderer() || !previous.verdict().equals(pass.verdict())) {
+        } else if (previous.renderer() != pass.renderer()
+                || !previous.transitionalServices().equals(pass.transitionalServices())
+                || !previous.verdict().equals(pass.verdict())) {
             loop.wake();
         }
     }

@@ -58,7 +58,7 @@ class AppliedStateTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"web, true", "former-name, true", "db, false"})
+    @CsvSource({"web, true", "removed, false", "db, false"})
     void oldWorkerKeepsInstanceOfItsBackendBusy(String backend, boolean isBusy) {
         oldWorkers = Map.of(backend, Set.of(ADDRESS));
 

@@ -132,8 +132,8 @@ class StatusBoardTest {
         var views = new DesiredState(directory.resolve("last-good.json"), Clock.SYSTEM)
                 .views(List.of(before.services().getFirst(), after.services().getLast()));
         var renderer = new ConfigRenderer(after, HaproxyVersion.MIN_SUPPORTED);
-        var pass =
-                new PassResult(renderer, 0, views, Map.of(), null, false, 0, false, 0, null, List.of(), null, VERDICT);
+        var pass = new PassResult(
+                renderer, 0, views, Map.of(), List.of(), null, false, 0, false, 0, null, List.of(), null, VERDICT);
         var board = new StatusBoard(directory);
 
         board.update(pass, false, errorRates);
@@ -151,12 +151,25 @@ class StatusBoardTest {
         try (var monitor =
                 new StatusMonitor(new RecordingRuntimeApi(), desired, new OldWorkers(directory), board, clock)) {
             monitor.update(new PassResult(
-                    renderer, 0, views, Map.of(), null, false, 0, false, 0, null, List.of(), null, VERDICT));
+                    renderer, 0, views, Map.of(), List.of(), null, false, 0, false, 0, null, List.of(), null, VERDICT));
             clock.advance(Duration.ofSeconds(1));
             assertThat(board.latest().services()).isEmpty();
 
             monitor.update(new PassResult(
-                    renderer, 0, views, Map.of(), null, false, 0, false, 0, "no response", List.of(), null, VERDICT));
+                    renderer,
+                    0,
+                    views,
+                    Map.of(),
+                    List.of(),
+                    null,
+                    false,
+                    0,
+                    false,
+                    0,
+                    "no response",
+                    List.of(),
+                    null,
+                    VERDICT));
             clock.advance(Duration.ofSeconds(1));
             assertThat(board.latest().services()).hasSize(1);
             assertThat(board.latest().problem()).isEqualTo("no response");
@@ -358,6 +371,7 @@ class StatusBoardTest {
                         0,
                         desired.views(renderer.config().services()),
                         Map.of(),
+                        List.of(),
                         new Worker(1, 1, Optional.empty(), slots, slots, Set.of(), Map.of(), false),
                         false,
                         0,

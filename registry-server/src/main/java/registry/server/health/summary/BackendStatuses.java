@@ -2,6 +2,7 @@ package registry.server.health.summary;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import registry.api.AnyDatacenter;
 import registry.api.BackendStatus;
@@ -38,6 +39,11 @@ record BackendStatuses(State state, String datacenter, String service, String no
                     isEmpty(balancer.report()) || balancer.report().omittedServices() > 0;
             if (backends.isEmpty() && mayLackBackend && common != null && common != BackendStatus.State.STOPPED) {
                 statuses.add(new BackendStatus(balancer.node(), "", common));
+            } else if (balancer.report().isTransitional(service)
+                    && common != BackendStatus.State.STOPPED
+                    && isInMaintenance()) {
+                statuses.add(new BackendStatus(
+                        balancer.node(), "", Objects.requireNonNullElse(common, BackendStatus.State.DRAINING)));
             }
         }
         if (balancers.skippedReports().isPresent()) {
@@ -76,18 +82,13 @@ record BackendStatuses(State state, String datacenter, String service, String no
         if (applied == null) {
             return BackendStatus.State.UNSUPPORTED;
         }
-        Instance instance = CatalogTable.instance(state, node, serviceId);
-        if (instance == null || !instance.name().equals(Keys.fold(service))) {
+        ServiceEntry entry = entry();
+        if (entry == null) {
             return BackendStatus.State.PENDING;
         }
-        ServiceEntry entry = CatalogTable.entry(state, instance);
         String name =
                 HaproxyReport.instanceName(entry.node().node(), entry.service().id());
-        long maintenanceIndex = entry.checks().stream()
-                .filter(check -> check.isMaintenance() && check.isCritical())
-                .mapToLong(HealthCheck::createIndex)
-                .max()
-                .orElse(0);
+        long maintenanceIndex = maintenanceIndex(entry);
         long changeIndex = maintenanceIndex > 0 ? maintenanceIndex : CatalogTable.passingIndex(state, entry);
         // An index beyond that of the service is from a cluster that this one has replaced.
         if (applied.index() < changeIndex || applied.index() > CatalogEndpoint.serviceIndex(state, service)) {
@@ -98,5 +99,26 @@ record BackendStatuses(State state, String datacenter, String service, String no
         }
         boolean isReady = entry.checks().stream().allMatch(HealthCheck::isPassing) && !applied.isPending(name);
         return isReady ? BackendStatus.State.READY : BackendStatus.State.PENDING;
+    }
+
+    private boolean isInMaintenance() {
+        ServiceEntry entry = entry();
+        return entry != null && maintenanceIndex(entry) > 0;
+    }
+
+    private @Nullable ServiceEntry entry() {
+        Instance instance = CatalogTable.instance(state, node, serviceId);
+        return instance == null || !instance.name().equals(Keys.fold(service))
+                ? null
+                : CatalogTable.entry(state, instance);
+    }
+
+    /** Returns the index at which an instance entered maintenance, or 0 if it is not in maintenance. */
+    private static long maintenanceIndex(ServiceEntry entry) {
+        return entry.checks().stream()
+                .filter(check -> check.isMaintenance() && check.isCritical())
+                .mapToLong(HealthCheck::createIndex)
+                .max()
+                .orElse(0);
     }
 }
