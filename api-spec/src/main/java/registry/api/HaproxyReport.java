@@ -211,8 +211,8 @@ public record HaproxyReport(
      * @param succeeding whether there is evidence that clients are served: the latest requests have succeeded, or the
      *     servers were replaced after failures. It is false after a restart, and stays false when failures merely
      *     expire.
-     * @param excluded the instances that the backend selects, but that are unhealthy or are standbys of a single
-     *     writer. Each has the form {@code NODE/ID}.
+     * @param excluded the instances that the backend selects, but that are unhealthy, in maintenance, or standbys of a
+     *     single writer. Each has the form {@code NODE/ID}.
      * @param applied null if the report is from an older version of registry-haproxy
      */
     @JsonNaming(LowerCamelCaseStrategy.class)
