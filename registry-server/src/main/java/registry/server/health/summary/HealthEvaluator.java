@@ -365,9 +365,12 @@ final class HealthEvaluator {
         if (!service.departedNode().isEmpty()) {
             return List.of(service.departedNode());
         }
-        // HAProxy keeps using the instances of a node that has only a warning.
+        // A warning excludes a node's instances only from a backend that requires passing checks.
         List<String> failedNodes = service.failures().stream()
-                .filter(each -> each.isOfNode() && each.check().isCritical())
+                .filter(each -> each.isOfNode()
+                        && (each.check().isCritical()
+                                || backend.excluded().stream()
+                                        .anyMatch(instance -> isOn(each.check().node(), instance))))
                 .map(each -> each.check().node())
                 .toList();
         if (service.health().healthy() == 0

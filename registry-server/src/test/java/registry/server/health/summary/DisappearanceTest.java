@@ -127,6 +127,20 @@ class DisappearanceTest {
     }
 
     @Test
+    void warningOfNodeExplainsFailoverOfBackendThatExcludesItsInstance() {
+        register("a", "db", "passing");
+        publishBackends("lb", "", true, List.of("""
+                {"key": "db", "service": "db", "routed": true, "backup": "spare", "excluded": ["a/db"]}
+                """));
+
+        test.registerAsAgent("""
+                {"Node": "a", "Address": "x", "Checks": [{"CheckID": "disk", "Status": "warning"}]}
+                """);
+
+        assertThat(problems()).singleElement().asString().startsWith("node_check ");
+    }
+
+    @Test
     void warningOfNodeDoesNotExplainFailover() {
         register("a", "db", "passing");
         publishBackends("lb", "", true, List.of("""
