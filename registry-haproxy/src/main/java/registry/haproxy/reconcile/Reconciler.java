@@ -415,10 +415,10 @@ public final class Reconciler implements AutoCloseable {
         if (master != null && seen.processes() != null && loaded != null && !reload.isLoading()) {
             oldWorkers.closeDueConnections(master, seen.processes(), worker, loaded, plan.services(), now);
             if (oldWorkers.hasReadOldWorkers() && !seen.processes().isReplacing(worker.pid())) {
-                recordApplied(plan, worker, loaded, oldWorkers.addressesInUse(seen.processes(), worker));
+                recordApplied(plan, worker, loaded, oldWorkers.addressesInUse(seen.processes(), worker), now);
             }
         } else if (master == null && loaded != null) {
-            recordApplied(plan, worker, loaded, Map.of());
+            recordApplied(plan, worker, loaded, Map.of(), now);
         }
         // Save the result of a first check promptly, because a reload would discard it.
         boolean awaitsCheck =
@@ -430,7 +430,7 @@ public final class Reconciler implements AutoCloseable {
     }
 
     private void recordApplied(
-            Plan plan, Worker worker, Structure loaded, Map<String, Set<Endpoint>> usedByOldWorkers) {
+            Plan plan, Worker worker, Structure loaded, Map<String, Set<Endpoint>> usedByOldWorkers, long now) {
         ConfigRenderer renderer = configs.current();
         // Only the master knows whether there are old workers. Without it, an instance is busy for its whole drain.
         boolean hasMaster = plan.seen().hasMaster();
@@ -442,7 +442,11 @@ public final class Reconciler implements AutoCloseable {
                 .of(plan.services());
         Set<String> inUse = new HashSet<>(usedByOldWorkers.keySet());
         loaded.services().forEach(service -> inUse.add(service.key()));
-        transitional.retain(configsOf(plan), applied, inUse);
+        if (!hasMaster) {
+            transitional.keepForDrain(configsOf(plan), now);
+            transitional.keepForDrain(loaded.services(), now);
+        }
+        transitional.retain(configsOf(plan), applied, inUse, now);
     }
 
     private static List<ServiceConfig> configsOf(Plan plan) {
