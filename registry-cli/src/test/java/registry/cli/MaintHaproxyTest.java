@@ -52,6 +52,18 @@ class MaintHaproxyTest {
     }
 
     @Test
+    void explainsBackendThatIsBeingAddedOrRemoved() {
+        line.on(BACKENDS, 200, Json.write(List.of(new BackendStatus("lb1", "", State.DRAINING))));
+
+        var result = drain("0s");
+
+        assertThat(result.code()).isOne();
+        assertThat(result.err())
+                .contains("HAProxy on lb1", "being added or removed", "registry-haproxy status")
+                .doesNotContain("-wait");
+    }
+
+    @Test
     void skipsStoppedHaproxyWithWarning() {
         setSecondBackend(State.STOPPED);
 

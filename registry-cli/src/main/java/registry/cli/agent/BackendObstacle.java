@@ -27,10 +27,15 @@ record BackendObstacle(String cause, String advice) {
                         haproxy + " has an older version of registry-haproxy, which cannot confirm the change",
                         "Upgrade it, and run on that node: systemctl restart registry-haproxy");
             case DRAINING ->
-                new BackendObstacle(
-                        backend + " is still draining the instance",
-                        "Long connections, sticky clients and old workers can take the backend's whole drain time. "
-                                + "Run this command again with a -wait above that time.");
+                status.backend().isEmpty()
+                        ? new BackendObstacle(
+                                haproxy + " has a backend for the service that is being added or removed",
+                                "A new backend may need a reload of HAProxy, and a removed one can take its whole drain time.\n"
+                                        + showStatus)
+                        : new BackendObstacle(
+                                backend + " is still draining the instance",
+                                "Long connections, sticky clients and old workers can take the backend's whole drain time. "
+                                        + "Run this command again with a -wait above that time.");
             case PENDING -> new BackendObstacle(backend + " does not have the instance up", showStatus);
             // The last two are obstacles only if another client has reversed the change.
             case OUTDATED, DRAINED, READY -> new BackendObstacle(backend + " has not applied the change", showStatus);
