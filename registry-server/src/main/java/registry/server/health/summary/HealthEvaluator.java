@@ -370,7 +370,8 @@ final class HealthEvaluator {
                 .filter(each -> each.isOfNode()
                         && (each.check().isCritical()
                                 || backend.excluded().stream()
-                                        .anyMatch(instance -> isOn(each.check().node(), instance))))
+                                        .anyMatch(instance ->
+                                                passesOwnChecksOn(each.check().node(), instance))))
                 .map(each -> each.check().node())
                 .toList();
         if (service.health().healthy() == 0
@@ -386,6 +387,15 @@ final class HealthEvaluator {
         return failedNodes.stream()
                 .filter(node -> haveAllFailed && selected.stream().anyMatch(instance -> isOn(node, instance)))
                 .toList();
+    }
+
+    /** Returns whether an instance is on a node, and has neither a failure nor a maintenance of its own. */
+    private boolean passesOwnChecksOn(String node, String reportedInstance) {
+        return isOn(node, reportedInstance)
+                && CatalogTable.checksOn(state, node).stream()
+                        .filter(check -> !check.isPassing())
+                        .map(check -> HaproxyReport.instanceName(node, check.serviceId()))
+                        .noneMatch(reportedInstance::equalsIgnoreCase);
     }
 
     private static boolean isOn(String node, String reportedInstance) {

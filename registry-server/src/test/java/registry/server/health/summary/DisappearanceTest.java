@@ -140,6 +140,30 @@ class DisappearanceTest {
         assertThat(problems()).singleElement().asString().startsWith("node_check ");
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "own, passing, true",
+        "own, warning, false",
+        "own, critical, false",
+        "_service_maintenance:db1, critical, false"
+    })
+    void warningOfNodeExplainsFailoverOnlyIfExcludedInstancePassesItsOwnChecks(
+            String checkId, String status, boolean isExplained) {
+        register("a", "db", "passing");
+        register("b", "db", "passing");
+        publishBackends("lb", "", true, List.of("""
+                {"key": "blue", "service": "db", "routed": true, "backup": "spare", "excluded": ["a/db1"]}
+                """));
+
+        test.registerAsAgent("""
+                {"Node": "a", "Address": "x", "Service": {"ID": "db1", "Service": "db"},
+                 "Checks": [{"CheckID": "disk", "Status": "warning"},
+                            {"CheckID": "%s", "ServiceID": "db1", "Status": "%s"}]}
+                """.formatted(checkId, status));
+
+        assertThat(problems().contains("haproxy_failed_over degraded [db]")).isEqualTo(!isExplained);
+    }
+
     @Test
     void warningOfNodeDoesNotExplainFailover() {
         register("a", "db", "passing");
