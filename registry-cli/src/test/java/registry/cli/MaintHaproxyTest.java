@@ -59,8 +59,12 @@ class MaintHaproxyTest {
 
         assertThat(result.code()).isOne();
         assertThat(result.err())
-                .contains("HAProxy on lb1", "being added or removed", "registry-haproxy status")
-                .doesNotContain("-wait");
+                .contains(
+                        "HAProxy on lb1",
+                        "being added or removed",
+                        "reload HAProxy",
+                        "-wait",
+                        "registry-haproxy status");
     }
 
     @Test

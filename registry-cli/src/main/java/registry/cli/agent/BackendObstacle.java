@@ -30,8 +30,8 @@ record BackendObstacle(String cause, String advice) {
                 status.backend().isEmpty()
                         ? new BackendObstacle(
                                 haproxy + " has a backend for the service that is being added or removed",
-                                "A new backend may need a reload of HAProxy, and a removed one can take its whole drain time.\n"
-                                        + showStatus)
+                                "If the backend is new, reload HAProxy. If it was removed, run this command again "
+                                        + "with a -wait above its drain time.\n" + showStatus)
                         : new BackendObstacle(
                                 backend + " is still draining the instance",
                                 "Long connections, sticky clients and old workers can take the backend's whole drain time. "
