@@ -13,6 +13,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.IntPredicate;
 import org.apache.commons.io.function.IOBiConsumer;
 import registry.api.HealthCheck;
 import registry.api.NodeService;
@@ -89,28 +90,38 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
      * {@code connect-proxy}. Unlike {@link #convert}, this method keeps only the catalog in memory.
      */
     default SortedMap<String, SortedSet<String>> meshServices() throws IOException {
-        var skipped = new TreeMap<String, Integer>();
-        var catalog = new SnapshotImporter(Math.max(1, meta().index()), "", skipped);
-        rows((type, value, bytes) -> {
-            if (MessageType.changesCatalog(type)) {
-                catalog.add(type, value);
-            }
-        });
-        var replay = new RaftLogReplayer(catalog.finish(), skipped);
-        log((index, command) -> {
-            if (MessageType.changesCatalog(Byte.toUnsignedInt(command[0]))) {
-                replay.accept(index, command);
-            }
-        });
+        State catalog = replay(MessageType::changesCatalog, "", new TreeMap<>());
         var names = new TreeMap<String, SortedSet<String>>();
-        for (Instance instance :
-                replay.finish().table(CatalogTable.INSTANCES).rows().values()) {
+        for (Instance instance : catalog.table(CatalogTable.INSTANCES).rows().values()) {
             NodeService service = instance.service();
             if (!service.kind().isEmpty()) {
                 names.computeIfAbsent(service.kind(), _ -> new TreeSet<>()).add(service.service());
             }
         }
         return names;
+    }
+
+    /** Returns whether the cluster {@linkplain AclTables#isUsed has used ACLs}. Keeps only ACL objects in memory. */
+    default boolean usesAcls() throws IOException {
+        return AclTables.isUsed(replay(MessageType::changesAcls, "", new TreeMap<>()));
+    }
+
+    /** Builds a state from the rows and commands of the given message types. */
+    private State replay(IntPredicate types, String datacenter, SortedMap<String, Integer> skipped) throws IOException {
+        var imported = new SnapshotImporter(Math.max(1, meta().index()), datacenter, skipped);
+        rows((type, value, bytes) -> {
+            if (types.test(type)) {
+                imported.add(type, value);
+            }
+        });
+        State start = imported.finish();
+        var replay = new RaftLogReplayer(Fsm.after(start, start.index(), start.time(), imported.aclObjects()), skipped);
+        log((index, command) -> {
+            if (types.test(Byte.toUnsignedInt(command[0]))) {
+                replay.accept(index, command);
+            }
+        });
+        return replay.finish();
     }
 
     /**
@@ -143,12 +154,7 @@ public sealed interface ConsulState permits ConsulArchive, ConsulDataDir {
         requireEnoughHeap(bytes(), Runtime.getRuntime().maxMemory());
         var skipped = new TreeMap<String, Integer>();
         SnapshotMeta meta = meta();
-        var imported = new SnapshotImporter(Math.max(1, meta.index()), datacenter, skipped);
-        rows((type, value, bytes) -> imported.add(type, value));
-        State start = imported.finish();
-        var replay = new RaftLogReplayer(Fsm.after(start, start.index(), start.time(), imported.aclObjects()), skipped);
-        log(replay);
-        State state = replay.finish();
+        State state = replay(_ -> true, datacenter, skipped);
         Set<String> agents = new HashSet<>();
         for (HealthCheck check : state.table(CatalogTable.CHECKS).rows().values()) {
             if (check.checkId().equals(HealthCheck.SERF_HEALTH)) {

@@ -70,6 +70,11 @@ enum MessageType {
         return type == REGISTER || type == DEREGISTER || type == TXN;
     }
 
+    static boolean changesAcls(int number) {
+        MessageType type = of(number);
+        return type != null && type.name().startsWith("ACL");
+    }
+
     static String title(int number) {
         MessageType type = of(number);
         return type == null ? "Unknown(" + number + ")" : type.title;

@@ -23,15 +23,20 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import registry.api.AclPolicy;
 import registry.api.KvPair;
 import registry.api.Node;
 import registry.api.json.Json;
+import registry.common.acl.Authorizer;
 import registry.common.acl.DefaultPolicy;
 import registry.server.TestServer;
+import registry.server.acl.AclTables;
 import registry.server.acl.ReplicatedAclTable;
 import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
+import registry.server.fsm.Fsm;
 import registry.server.kv.KvTable;
+import registry.server.state.Op;
 import registry.server.state.State;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -80,6 +85,51 @@ class ConsulStateTest {
             ConsulFiles.restore(test, ConsulFiles.convert(ConsulFiles.dataDir(name, dir)));
             assertResponsesMatchConsul(name, test);
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"plain", "acl"})
+    void detectsWhetherConsulUsedAcls(String name) throws Exception {
+        for (Path from : List.of(ConsulFiles.archive(name), ConsulFiles.dataDir(name, dir))) {
+            assertThat(ConsulState.open(from).usesAcls()).isEqualTo(name.equals("acl"));
+        }
+    }
+
+    @Test
+    void serverWithoutAclSettingRestoresOnlyBuiltInAclObjects() throws Exception {
+        ConsulState.Imported full = ConsulFiles.convert(ConsulFiles.archive("acl"));
+        ConsulState.Imported builtIn = changed(full, tx -> {
+            full.state().table(AclTables.TOKENS).rows().keySet().stream()
+                    .filter(id -> !id.equals(Authorizer.ANONYMOUS))
+                    .forEach(id -> tx.delete(AclTables.TOKENS, id));
+            full.state().table(AclTables.POLICIES).rows().keySet().stream()
+                    .filter(id -> !id.equals(AclTables.MANAGEMENT))
+                    .forEach(id -> tx.delete(AclTables.POLICIES, id));
+            return AclTables.put(tx, AclTables.POLICIES, AclTables.READ_ONLY);
+        });
+        ConsulState.Imported withoutTokens =
+                changed(builtIn, tx -> AclTables.put(tx, AclTables.POLICIES, AclPolicy.of("id", "app", "", "")));
+        var omitted = new AclConfig(false, /* omitted= */ true, DefaultPolicy.ALLOW, "", false, false);
+        try (var test = new TestServer(dir, omitted)) {
+            State before = test.state();
+            for (ConsulState.Imported rejected : List.of(full, withoutTokens)) {
+                assertThatThrownBy(() -> ConsulFiles.restore(test, rejected))
+                        .hasMessageContaining("acl.enabled is not set");
+            }
+            assertThat(test.state().table(KvTable.PAIRS).rows()).isEmpty();
+            assertThat(test.state().featureLevel()).isEqualTo(before.featureLevel());
+
+            ConsulFiles.restore(test, builtIn);
+
+            assertThat(test.state().table(KvTable.PAIRS).rows()).hasSize(308);
+            assertThat(test.state().table(AclTables.TOKENS).rows()).hasSize(1);
+        }
+    }
+
+    private static ConsulState.Imported changed(ConsulState.Imported base, Op<?> change) {
+        State state = base.state();
+        return new ConsulState.Imported(
+                base.info(), Fsm.after(state, state.index() + 1, state.time(), change), base.report());
     }
 
     @Test

@@ -202,6 +202,28 @@ final class ConsulDataIT {
     }
 
     @Test
+    void importOfClusterWithAclsNeedsExplicitSetting() throws Exception {
+        try (AgentProcess agent = AgentProcess.agent().dataDir(dataDir("acl")).prepare()) {
+            Path config = Files.writeString(dir.resolve("server.hcl"), """
+                    server = true
+                    bootstrap_expect = 1
+                    bind_addr = "127.0.0.1"
+                    data_dir = "%s"
+                    """.formatted(agent.dataDir()));
+            Launcher.Result check = agent.cli("validate", "-from-consul", config.toString());
+            assertThat(check.exit()).isEqualTo(1);
+            assertThat(check.out()).containsIgnoringWhitespaces("Consul's data is from a cluster with ACLs");
+
+            agent.spawn();
+            assertThat(agent.awaitExit(WAIT_TIMEOUT)).as(agent.logTail()).isEqualTo(1);
+            assertThat(agent.log()).contains("acl.enabled is not set, but the snapshot is from a cluster with ACLs");
+
+            agent.reconfigure("acl", Map.of("enabled", false));
+            assertThat(keys(agent.restart())).isEqualTo(308);
+        }
+    }
+
+    @Test
     void acceptsImportedTokensOnFirstStart() throws Exception {
         Map<String, Object> acl = Map.of("enabled", true, "default_policy", "deny");
         try (AgentProcess agent = AgentProcess.agent()

@@ -4,13 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.WAIT_TIMEOUT;
 
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
 import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Cluster;
+import registry.it.fixture.Launcher;
 import registry.it.fixture.Node;
 import registry.it.fixture.NodeLogs;
 
@@ -93,6 +96,41 @@ final class AclMismatchIT {
                 added.kill();
             }
         }
+    }
+
+    @Test
+    void restoreOfClusterWithAclsNeedsExplicitSettingExceptInDevMode(@TempDir Path dir) throws Exception {
+        String snapshot = dir.resolve("backup.snap").toString();
+        try (AgentProcess lost =
+                AgentProcess.agent().denyByDefault("initial_management", ROOT).start()) {
+            await().until(() ->
+                    lost.cli("kv", "put", "-token=" + ROOT, "secret", "value").exit() == 0);
+            assertThat(lost.cli("snapshot", "save", "-token=" + ROOT, snapshot).exit())
+                    .isZero();
+        }
+        try (AgentProcess server = AgentProcess.agent().start()) {
+            server.put("/v1/kv/kept", "value");
+
+            Launcher.Result rejected = server.cli("snapshot", "restore", snapshot);
+
+            assertThat(rejected.exit()).isEqualTo(1);
+            assertThat(rejected.err())
+                    .contains("from a cluster with ACLs", "acl.enabled = true", "acl.enabled = false");
+            assertThat(server.get("/v1/kv/?keys").text()).contains("kept").doesNotContain("secret");
+
+            server.kill();
+            server.reconfigure("acl", Map.of("enabled", false));
+            assertRestores(server.restart(), snapshot);
+        }
+        try (AgentProcess dev = AgentProcess.agent().arguments("-dev").start()) {
+            assertRestores(dev, snapshot);
+        }
+    }
+
+    private static void assertRestores(AgentProcess server, String snapshot) throws Exception {
+        Launcher.Result restored = server.cli("snapshot", "restore", snapshot);
+        assertThat(restored.exit()).as(restored.err()).isZero();
+        assertThat(server.get("/v1/kv/secret?raw").text()).isEqualTo("value");
     }
 
     @Test

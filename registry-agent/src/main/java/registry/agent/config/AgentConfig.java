@@ -79,6 +79,7 @@ public record AgentConfig(
             builder.reconnectTimeout = gossip.reconnectTimeout;
             builder.failureTimeouts = gossip.failureTimeouts;
             builder.acl = wan.primary.isEmpty() ? aclConfig : aclConfig.withInitialManagement("");
+            builder.devMode = node.devMode;
             builder.limits = http.limits.requests().bodies();
             builder.typeOf = CheckKind::typeOf;
         });

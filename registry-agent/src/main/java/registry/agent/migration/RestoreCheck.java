@@ -14,6 +14,7 @@ import registry.common.encryption.Keyring;
 import registry.common.os.DurableFiles;
 import registry.consul.ConsulState;
 import registry.consul.InvalidKeys;
+import registry.server.config.AclConfig;
 
 /** The part of the {@link MigrationCheck} that verifies that a server can get Consul's cluster state. */
 record RestoreCheck(AgentConfig config, Collection<String> warnings, Collection<String> rejected) {
@@ -27,9 +28,21 @@ record RestoreCheck(AgentConfig config, Collection<String> warnings, Collection<
         boolean needsRestore = config.server().bootstrapExpect() != 1 || (dataDir != null && !checkImport(dataDir));
         if (dataDir != null && ConsulState.isAt(dataDir)) {
             InvalidKeys.findError(dataDir).ifPresent(rejected::add);
+            if (config.acl().server().omitted() && usesAcls(dataDir)) {
+                rejected.add(AclConfig.omissionError("Consul's data is from a cluster with ACLs"));
+            }
         }
         if (needsRestore && config.acl().server().enabled()) {
             checkToken(dataDir);
+        }
+    }
+
+    /** Returns false if Consul's state is unreadable. The restore of a snapshot then makes the same check. */
+    private static boolean usesAcls(Path dataDir) {
+        try {
+            return ConsulState.open(dataDir).usesAcls();
+        } catch (IOException e) {
+            return false;
         }
     }
 

@@ -210,6 +210,16 @@ public final class AclTables {
                 && (managementSecret.isEmpty() || bySecret(state, managementSecret) != null);
     }
 
+    /**
+     * Returns whether the state has a token or policy besides the built-in ones. Policies count because a secondary
+     * datacenter of Consul may store no tokens.
+     */
+    public static boolean isUsed(StateView state) {
+        return state.table(TOKENS).rows().values().stream().anyMatch(row -> !isUnprivilegedAnonymous(row.token()))
+                || !List.of(MANAGEMENT, READ_ONLY.id())
+                        .containsAll(state.table(POLICIES).rows().keySet());
+    }
+
     static boolean isSecretInUse(StateView state, String secret) {
         return !state.table(TOKENS).group(BY_SECRET, digest(secret)).isEmpty();
     }

@@ -28,6 +28,7 @@ public record ServerConfig(
         Duration reconnectTimeout,
         FailureTimeouts failureTimeouts,
         AclConfig acl,
+        boolean devMode,
         BodyLimits limits,
         Function<HealthCheckDefinition, String> typeOf) {
     /**
@@ -48,6 +49,7 @@ public record ServerConfig(
                 builder.reconnectTimeout,
                 builder.failureTimeouts,
                 builder.acl,
+                builder.devMode,
                 builder.limits,
                 builder.typeOf);
     }
@@ -63,6 +65,7 @@ public record ServerConfig(
         public Duration reconnectTimeout = Duration.ofHours(72);
         public FailureTimeouts failureTimeouts = FailureTimeouts.DEFAULT;
         public AclConfig acl = AclConfig.OFF;
+        public boolean devMode;
         public BodyLimits limits = BodyLimits.DEFAULT;
         public Function<HealthCheckDefinition, String> typeOf = _ -> "";
 

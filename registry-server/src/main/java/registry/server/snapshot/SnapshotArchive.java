@@ -20,6 +20,7 @@ import java.util.zip.ZipException;
 import org.apache.commons.io.function.IOBiFunction;
 import registry.api.json.Json;
 import registry.common.util.Sha256;
+import registry.server.acl.AclTables;
 import registry.server.kv.KvTable;
 import registry.server.state.Deterministic;
 import registry.server.state.State;
@@ -119,6 +120,16 @@ public final class SnapshotArchive {
      */
     static int featureLevel(InputStream archive) throws IOException {
         return open(archive, (_, in) -> StateCodec.featureLevel(in));
+    }
+
+    /**
+     * Verifies an archive and returns whether its cluster {@linkplain AclTables#isUsed has used ACLs}.
+     *
+     * @throws IOException if the archive is invalid
+     */
+    static boolean usesAcls(InputStream archive) throws IOException {
+        var codec = new StateCodec(List.of(AclTables.TOKENS, AclTables.POLICIES));
+        return AclTables.isUsed(open(archive, (_, in) -> codec.readPartial(in)));
     }
 
     public record Saved(ArchiveInfo info, State state) {}

@@ -10,6 +10,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import registry.api.ApiException;
 import registry.api.compat.RequestBodyDecoder;
 import registry.common.acl.Authorizer;
 import registry.common.acl.Permission;
@@ -17,6 +18,7 @@ import registry.common.acl.Resource;
 import registry.rpc.ApiResponse;
 import registry.rpc.ServerRequest;
 import registry.rpc.WriteContext;
+import registry.server.config.AclConfig;
 import registry.server.feature.HeapAdmission;
 import registry.server.raft.Consensus;
 import registry.server.rpc.Proposer;
@@ -29,6 +31,9 @@ import registry.server.state.TableDef;
 /**
  * The endpoints that save and restore snapshots. Saving does not block writes: the archive is generated from an
  * immutable state while the client reads it.
+ *
+ * @param rejectsAclData whether to reject the restore of a cluster with ACLs, whose data this server would expose
+ *     because of a missing setting
  */
 public record SnapshotEndpoint(
         Proposer proposer,
@@ -36,7 +41,8 @@ public record SnapshotEndpoint(
         Consensus consensus,
         List<TableDef<?>> tables,
         String datacenter,
-        String node) {
+        String node,
+        boolean rejectsAclData) {
     private static final Logger log = LoggerFactory.getLogger(SnapshotEndpoint.class);
     private static final Duration READ_INDEX_RETRY_DELAY = Duration.ofMillis(250);
 
@@ -140,6 +146,20 @@ public record SnapshotEndpoint(
             WriteContext.prepare(() -> proposer.propose(new RestoreOp.Drop(other.restore())));
             log.info("discarded unfinished snapshot restore because a new one started: restore={}", other.restore());
         }
+        if (rejectsAclData && step instanceof RestoreOp.Commit commit && usesAcls(state, commit)) {
+            throw ApiException.rejected(
+                    "failed to restore snapshot: %s. Make the change on every server, and restart the servers",
+                    AclConfig.omissionError("the snapshot is from a cluster with ACLs"));
+        }
         return proposer.propose(step);
+    }
+
+    private static boolean usesAcls(State state, RestoreOp.Commit commit) {
+        try {
+            return SnapshotArchive.usesAcls(RestoreTable.archive(state, commit.restore()));
+        } catch (IOException e) {
+            // The command rejects an invalid or incomplete archive, or returns the result of an earlier attempt.
+            return false;
+        }
     }
 }

@@ -45,7 +45,8 @@ public final class SnapshotFeature implements Feature {
                 server.consensus(),
                 server.tables(),
                 server.config().datacenter(),
-                server.config().nodeName());
+                server.config().nodeName(),
+                server.config().acl().omitted() && !server.config().devMode());
     }
 
     /** Implements {@code Server.writeSnapshot}. */

@@ -110,13 +110,34 @@ public final class StateCodec {
         var read = new HashMap<TableDef<?>, Table<?>>();
         for (int remaining = in.readInt(); remaining > 0; remaining--) {
             TableDef<?> def = table(in.readUTF());
-            read.put(def, readTable(def, in));
+            read.put(def, readTable(def, in, in.readInt()));
         }
         SortedMap<String, Long> indexes = new TreeMap<>();
         for (int remaining = in.readInt(); remaining > 0; remaining--) {
             indexes.put(new String(readBytes(in), StandardCharsets.UTF_8), in.readLong());
         }
         return new State(base, index, time, featureLevel, HashTreePMap.from(read), TreePMap.fromSortedMap(indexes));
+    }
+
+    /**
+     * Returns a state that has only the rows of this codec's tables. Skips all other tables, and the indexes.
+     *
+     * @throws IOException if the data is invalid
+     */
+    public State readPartial(InputStream stream) throws IOException {
+        var in = new DataInputStream(stream);
+        int featureLevel = readFeatureLevel(in);
+        var read = new HashMap<TableDef<?>, Table<?>>();
+        scanTables(in, (name, rows) -> {
+            for (TableDef<?> def : tables) {
+                if (def.name().equals(name)) {
+                    read.put(def, readTable(def, in, rows));
+                    return 0;
+                }
+            }
+            return skipRows(in, rows);
+        });
+        return new State(0, 0, 0, featureLevel, HashTreePMap.from(read), TreePMap.empty());
     }
 
     private TableDef<?> table(String name) throws IOException {
@@ -126,11 +147,11 @@ public final class StateCodec {
                 .orElseThrow(() -> new IOException("unknown table \"" + name + "\""));
     }
 
-    private static <R> Table<R> readTable(TableDef<R> def, DataInputStream in) throws IOException {
+    private static <R> Table<R> readTable(TableDef<R> def, DataInputStream in, int count) throws IOException {
         var rows = new TreeMap<String, R>(def.order());
         var interned = new HashMap<Object, Object>();
         try {
-            for (int remaining = in.readInt(); remaining > 0; remaining--) {
+            for (int remaining = count; remaining > 0; remaining--) {
                 R row = Json.read(readBytes(in), def.type());
                 if (row instanceof HealthCheck check) {
                     row = def.type().cast(shareServiceFields(check, interned));
