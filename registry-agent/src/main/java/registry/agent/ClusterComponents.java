@@ -68,7 +68,7 @@ final class ClusterComponents {
     final @Nullable Server server;
 
     /**
-     * The directory of remote datacenters. It is null if this is a client agent or if {@code retry_join_wan} is empty.
+     * The directory of remote datacenters. It is null on a client agent, and on a server that joins no other servers.
      */
     private final @Nullable WanDirectory datacenters;
 
@@ -123,8 +123,14 @@ final class ClusterComponents {
         var transport = closer.register(new Transport(raftStorage::clusterId, tls, storage.keyring));
         server = closer.register(createServer(storage, raftStorage, transport, metrics));
         storage.migration.announceWith(members::set);
-        datacenters =
-                config.wan().joinsOthers() ? closer.register(new WanDirectory(config, tls, storage.keyring)) : null;
+        // IsolationCheck has verified that such a server lists only itself, and it would reject its own connection.
+        // In a secondary datacenter, that rejection explains why ACL replication fails.
+        boolean isAlone = storage.keyring.excludesAllHosts()
+                && !config.rpcTls().verifyIncoming()
+                && config.wan().primary().isEmpty();
+        datacenters = config.wan().joinsOthers() && !isAlone
+                ? closer.register(new WanDirectory(config, tls, storage.keyring))
+                : null;
         if (!config.wan().primary().isEmpty()) {
             // Even without a path to the primary, a secondary must not act as the ACL authority.
             server.startAclReplication(new PrimaryDatacenter(

@@ -142,6 +142,7 @@ final class AclMismatchIT {
                         .ports(ports)
                         .with("acl", acl)
                         .with("retry_join", join)
+                        .with("retry_join_wan", List.of("127.0.0.1:" + ports.rpc()))
                         .token(ROOT)
                         .start();
                 AgentProcess other = AgentProcess.agent()
@@ -151,6 +152,8 @@ final class AclMismatchIT {
                         .with("retry_join", join)
                         .prepare()) {
             await().until(() -> server.get("/v1/health/node/n1").text().contains("passing"));
+            await().untilAsserted(() ->
+                    assertThat(server.cli("status", "-token=" + ROOT).exit()).isZero());
             assertThat(server.log()).doesNotContain("admits no other agent");
 
             other.spawn();
