@@ -323,6 +323,23 @@ class JsonTest {
     }
 
     @Test
+    void reportsExceptionOfConstructorAsInvalidInputButRethrowsError() {
+        record Failing(boolean fatal, String number) {
+            Failing {
+                if (fatal) {
+                    throw new OutOfMemoryError("no room");
+                }
+                number = String.valueOf(Integer.parseInt(number));
+            }
+        }
+        assertThatThrownBy(() -> read("{\"Number\":\"bad value\"}", Failing.class))
+                .isInstanceOf(UncheckedIOException.class)
+                .hasMessageContaining("bad value")
+                .hasRootCauseInstanceOf(NumberFormatException.class);
+        assertThatThrownBy(() -> read("{\"Fatal\":true}", Failing.class)).isInstanceOf(OutOfMemoryError.class);
+    }
+
+    @Test
     void readsBooleansWithAndWithoutWhitespace() {
         assertThat(Json.write(true)).asString().isEqualTo("true");
         assertThat(Json.read(Json.write(false), Boolean.class)).isFalse();
