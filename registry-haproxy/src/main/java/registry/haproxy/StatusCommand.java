@@ -108,6 +108,7 @@ final class StatusCommand {
     }
 
     private static void printLine(String format, @Nullable Object... values) {
-        System.out.printf(format + "%n", values);
+        // printf would make a system call for each field.
+        System.out.println(format.formatted(values));
     }
 }
