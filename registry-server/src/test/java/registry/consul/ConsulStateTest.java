@@ -36,6 +36,7 @@ import registry.server.catalog.CatalogTable;
 import registry.server.config.AclConfig;
 import registry.server.fsm.Fsm;
 import registry.server.kv.KvTable;
+import registry.server.snapshot.RestoreUploader;
 import registry.server.state.Op;
 import registry.server.state.State;
 import tools.jackson.databind.JsonNode;
@@ -46,6 +47,9 @@ import tools.jackson.databind.node.ObjectNode;
  * responses as Consul did. Corrupt, unrelated or oversized input must be rejected.
  */
 class ConsulStateTest {
+    private static final AclConfig ACLS_OMITTED =
+            new AclConfig(false, /* omitted= */ true, DefaultPolicy.ALLOW, "", false, false);
+
     @TempDir
     private Path dir;
 
@@ -109,8 +113,7 @@ class ConsulStateTest {
         });
         ConsulState.Imported withoutTokens =
                 changed(builtIn, tx -> AclTables.put(tx, AclTables.POLICIES, AclPolicy.of("id", "app", "", "")));
-        var omitted = new AclConfig(false, /* omitted= */ true, DefaultPolicy.ALLOW, "", false, false);
-        try (var test = new TestServer(dir, omitted)) {
+        try (var test = new TestServer(dir, ACLS_OMITTED)) {
             State before = test.state();
             for (ConsulState.Imported rejected : List.of(full, withoutTokens)) {
                 assertThatThrownBy(() -> ConsulFiles.restore(test, rejected))
@@ -124,6 +127,29 @@ class ConsulStateTest {
             assertThat(test.state().table(KvTable.PAIRS).rows()).hasSize(308);
             assertThat(test.state().table(AclTables.TOKENS).rows()).hasSize(1);
         }
+    }
+
+    @Test
+    void serverWithoutAclSettingRestoresAclDataOnlyFromItsOwnCluster() throws Exception {
+        byte[] saved;
+        try (var test = new TestServer(dir)) {
+            test.consensus.setClusterId("own");
+            ConsulFiles.restore(test, ConsulFiles.convert(ConsulFiles.archive("acl")));
+            saved = ConsulFiles.save(test);
+        }
+        try (var test = new TestServer(dir, ACLS_OMITTED)) {
+            test.consensus.setClusterId("other");
+            assertThatThrownBy(() -> restore(test, saved)).hasMessageContaining("acl.enabled is not set");
+
+            test.consensus.setClusterId("own");
+            restore(test, saved);
+
+            assertThat(test.state().table(KvTable.PAIRS).rows()).hasSize(308);
+        }
+    }
+
+    private static void restore(TestServer test, byte[] archive) throws IOException {
+        new RestoreUploader(test.server, test.credential).run(new ByteArrayInputStream(archive));
     }
 
     private static ConsulState.Imported changed(ConsulState.Imported base, Op<?> change) {

@@ -32,8 +32,8 @@ import registry.server.state.TableDef;
  * The endpoints that save and restore snapshots. Saving does not block writes: the archive is generated from an
  * immutable state while the client reads it.
  *
- * @param rejectsAclData whether to reject the restore of a cluster with ACLs, whose data this server would expose
- *     because of a missing setting
+ * @param rejectsAclData whether to reject the snapshot of another cluster with ACLs, whose data this server would
+ *     expose because of a missing setting
  */
 public record SnapshotEndpoint(
         Proposer proposer,
@@ -146,7 +146,7 @@ public record SnapshotEndpoint(
             WriteContext.prepare(() -> proposer.propose(new RestoreOp.Drop(other.restore())));
             log.info("discarded unfinished snapshot restore because a new one started: restore={}", other.restore());
         }
-        if (rejectsAclData && step instanceof RestoreOp.Commit commit && usesAcls(state, commit)) {
+        if (rejectsAclData && step instanceof RestoreOp.Commit commit && isFromOtherClusterWithAcls(state, commit)) {
             throw ApiException.rejected(
                     "failed to restore snapshot: %s. Make the change on every server, and restart the servers",
                     AclConfig.omissionError("the snapshot is from a cluster with ACLs"));
@@ -154,9 +154,12 @@ public record SnapshotEndpoint(
         return proposer.propose(step);
     }
 
-    private static boolean usesAcls(State state, RestoreOp.Commit commit) {
+    /** This cluster's own snapshots are exempt, because its leader already serves its data without ACLs. */
+    private boolean isFromOtherClusterWithAcls(State state, RestoreOp.Commit commit) {
         try {
-            return SnapshotArchive.usesAcls(RestoreTable.archive(state, commit.restore()));
+            ArchiveInfo info = SnapshotArchive.readInfo(RestoreTable.archive(state, commit.restore()));
+            return !consensus.clusterId().equals(Optional.of(info.clusterId()))
+                    && SnapshotArchive.usesAcls(RestoreTable.archive(state, commit.restore()));
         } catch (IOException e) {
             // The command rejects an invalid or incomplete archive, or returns the result of an earlier attempt.
             return false;
