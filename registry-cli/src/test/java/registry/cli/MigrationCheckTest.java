@@ -146,6 +146,19 @@ class MigrationCheckTest {
     }
 
     @ParameterizedTest
+    @CsvSource({"1, '', true", "3, '', true", "3, acl { enabled = false }, false"})
+    void warnsAboutMissingAclSettingIfConsulStateIsUnreadable(int servers, String hcl, boolean warns)
+            throws IOException {
+        Files.createDirectories(directory.resolve("data/raft/wal"));
+
+        Result result = check(hcl, "-server -bootstrap-expect=" + servers);
+
+        assertThat(result.code()).as(result.out()).isZero();
+        assertThat(result.out().replaceAll("\\s+", " ").contains("has ever used ACLs"))
+                .isEqualTo(warns);
+    }
+
+    @ParameterizedTest
     @CsvSource({"server = true, true", "server = true connect { enabled = false }, false", "'', false"})
     void mentionsMeshOnlyIfConsulMayRunIt(String hcl, boolean mentions) throws IOException {
         assertThat(check(hcl, "").out().contains("service mesh")).isEqualTo(mentions);

@@ -62,6 +62,21 @@ class ValidateAclsTest {
     }
 
     @Test
+    void pendingImportOfClusterWithAclsNeedsExplicitSetting() throws Exception {
+        String archive = "../registry-server/src/test/resources/consul/acl-data-dir.tar.gz";
+        var tar = new ProcessBuilder("tar", "-xzf", archive, "--strip-components=1", "-C", directory.toString());
+        assertThat(tar.start().waitFor()).isZero();
+        String single = "server = true bootstrap_expect = 1";
+
+        assertVerdict(single, "Consul's data is from a cluster with ACLs");
+        assertVerdict(single + " acl { enabled = false }", "");
+        assertVerdict("server = false", "");
+
+        Files.createFile(directory.resolve("format"));
+        assertVerdict(single, "");
+    }
+
+    @Test
     void serverThatLastRanWithAclsNeedsExplicitSetting() throws IOException {
         var tokens = new AgentTokens(directory, new AgentTokens.Config(Map.of(), false));
         tokens.setAclEnabled(true);

@@ -37,6 +37,7 @@ import registry.consul.ConsulState;
 import registry.consul.SnapshotMeta;
 import registry.rpc.Credential;
 import registry.server.Server;
+import registry.server.config.AclConfig;
 import registry.server.members.SerfHealthReconciler;
 import registry.server.snapshot.RestoreUploader;
 import tools.jackson.databind.node.ObjectNode;
@@ -106,6 +107,22 @@ public final class ConsulMigration {
                         + "have returned to Consul since, complete the last step "
                         + "of docs/guides/roll-back-to-consul.md before you migrate again")
                 .formatted(dataDir));
+    }
+
+    /** Returns whether the next start would try to import Consul's cluster state. */
+    public static boolean wouldImportState(AgentConfig config, Path dataDir) throws IOException {
+        return config.server().bootstrapExpect() == 1 && !keepsOwnData(dataDir) && ConsulState.isAt(dataDir);
+    }
+
+    /**
+     * Returns an error if a missing {@code acl.enabled} would fail the import or restore of Consul's cluster state.
+     *
+     * @throws IOException if the setting is missing and the state is unreadable
+     */
+    public static Optional<String> aclError(AgentConfig config, Path dataDir) throws IOException {
+        return config.acl().server().omitted() && ConsulState.open(dataDir).usesAcls()
+                ? Optional.of(AclConfig.omissionError("Consul's data is from a cluster with ACLs"))
+                : Optional.empty();
     }
 
     /** Returns whether the directory has registry's data, and no interrupted import that would replace it. */

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.Collection;
 import org.jspecify.annotations.Nullable;
 import registry.agent.config.AgentConfig;
+import registry.agent.datadir.ConsulMigration;
 import registry.agent.gossip.seed.GossipFiles;
 import registry.agent.token.AgentTokenType;
 import registry.agent.token.AgentTokens;
@@ -14,7 +15,6 @@ import registry.common.encryption.Keyring;
 import registry.common.os.DurableFiles;
 import registry.consul.ConsulState;
 import registry.consul.InvalidKeys;
-import registry.server.config.AclConfig;
 
 /** The part of the {@link MigrationCheck} that verifies that a server can get Consul's cluster state. */
 record RestoreCheck(AgentConfig config, Collection<String> warnings, Collection<String> rejected) {
@@ -28,21 +28,19 @@ record RestoreCheck(AgentConfig config, Collection<String> warnings, Collection<
         boolean needsRestore = config.server().bootstrapExpect() != 1 || (dataDir != null && !checkImport(dataDir));
         if (dataDir != null && ConsulState.isAt(dataDir)) {
             InvalidKeys.findError(dataDir).ifPresent(rejected::add);
-            if (config.acl().server().omitted() && usesAcls(dataDir)) {
-                rejected.add(AclConfig.omissionError("Consul's data is from a cluster with ACLs"));
-            }
+            checkAclSetting(dataDir);
         }
         if (needsRestore && config.acl().server().enabled()) {
             checkToken(dataDir);
         }
     }
 
-    /** Returns false if Consul's state is unreadable. The restore of a snapshot then makes the same check. */
-    private static boolean usesAcls(Path dataDir) {
+    private void checkAclSetting(Path dataDir) {
         try {
-            return ConsulState.open(dataDir).usesAcls();
+            ConsulMigration.aclError(config, dataDir).ifPresent(rejected::add);
         } catch (IOException e) {
-            return false;
+            warnings.add("acl.enabled is not set, and this check cannot read Consul's state. If the cluster has ever "
+                    + "used ACLs, the restore will fail. Set acl.enabled to true or false, on every server");
         }
     }
 

@@ -14,6 +14,7 @@ import registry.agent.config.AgentConfig;
 import registry.agent.config.ConfigLoader;
 import registry.agent.config.ConfigSources;
 import registry.agent.datadir.ConsulFingerprint;
+import registry.agent.datadir.ConsulMigration;
 import registry.agent.gossip.seed.GossipFiles;
 import registry.agent.gossip.seed.IsolationCheck;
 import registry.agent.migration.MigrationCheck;
@@ -97,6 +98,9 @@ public final class ValidateCommand {
             if (Keyring.wouldLackConfiguredKey(config.gossip().security(), dataDir.resolve(GossipFiles.KEYRING))) {
                 warnings.add("encrypt is not in this agent's keyring, so a new node with this configuration could not "
                         + "join. Set encrypt to the current key, which \"registry keyring -list\" shows");
+            }
+            if (ConsulMigration.wouldImportState(config, dataDir)) {
+                ConsulMigration.aclError(config, dataDir).ifPresent(errors::add);
             }
         } catch (IOException e) {
             // Usually, only the agent's user can read the directory. The agent itself reports invalid files.
