@@ -69,6 +69,12 @@ class ValidateAclsTest {
         String single = "server = true bootstrap_expect = 1";
 
         assertVerdict(single, "Consul's data is from a cluster with ACLs");
+        try (var line = new CommandLine()) {
+            Path join = Files.writeString(directory.resolve("join.hcl"), "retry_join = [\"127.0.0.1:18301\"]");
+            Result joining = line.run("validate", directory.resolve("agent.hcl").toString(), join.toString());
+            assertThat(joining.code()).isZero();
+            assertThat(joining.out() + joining.err()).contains("Consul's data is from a cluster with ACLs");
+        }
         assertVerdict(single + " acl { enabled = false }", "");
         assertVerdict("server = false", "");
 

@@ -39,8 +39,9 @@ record RestoreCheck(AgentConfig config, Collection<String> warnings, Collection<
         try {
             ConsulMigration.aclError(config, dataDir).ifPresent(rejected::add);
         } catch (IOException e) {
-            warnings.add("acl.enabled is not set, and this check cannot read Consul's state. If the cluster has ever "
-                    + "used ACLs, the restore will fail. Set acl.enabled to true or false, on every server");
+            warnings.add("acl.enabled is not set, and Consul's state is unreadable (" + DurableFiles.explain(e) + "). "
+                    + "If the cluster has ever used ACLs, the restore will fail. "
+                    + "Set acl.enabled to true or false, on every server");
         }
     }
 

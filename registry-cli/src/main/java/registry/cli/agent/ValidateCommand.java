@@ -100,7 +100,9 @@ public final class ValidateCommand {
                         + "join. Set encrypt to the current key, which \"registry keyring -list\" shows");
             }
             if (ConsulMigration.wouldImportState(config, dataDir)) {
-                ConsulMigration.aclError(config, dataDir).ifPresent(errors::add);
+                // A server that joins a running cluster skips the import.
+                ConsulMigration.aclError(config, dataDir)
+                        .ifPresent(config.gossip().joinsOthers() ? warnings::add : errors::add);
             }
         } catch (IOException e) {
             // Usually, only the agent's user can read the directory. The agent itself reports invalid files.
