@@ -79,7 +79,7 @@ public final class NativeMain {
             case "-Xlog:gc" -> RuntimeOptions.set("PrintGC", true);
             default -> {
                 if (name.startsWith("-D")) {
-                    System.setProperty(name.substring(2), value);
+                    InitialProperties.singleton().initializeProperty(name.substring(2), value);
                 }
             }
         }
