@@ -246,6 +246,9 @@ public final class CompiledPolicy {
         }
 
         private static NavigableMap<String, Rule> folded(NavigableMap<String, Rule> rules) {
+            if (rules.keySet().stream().allMatch(name -> fold(name).equals(name))) {
+                return rules;
+            }
             var folded = new TreeMap<String, Rule>();
             // Only the access level may decide, because the fingerprint omits Rule.capitalized.
             rules.forEach((name, rule) -> folded.merge(
@@ -256,7 +259,7 @@ public final class CompiledPolicy {
                                             && a.access().includes(b.access()))
                             ? a
                             : b));
-            return folded.equals(rules) ? rules : folded;
+            return folded;
         }
 
         Rule of(String name) {
