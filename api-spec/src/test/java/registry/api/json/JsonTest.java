@@ -332,6 +332,7 @@ class JsonTest {
                 number = String.valueOf(Integer.parseInt(number));
             }
         }
+        assertThat(read("{\"Number\":\"07\"}", Failing.class)).isEqualTo(new Failing(false, "7"));
         assertThatThrownBy(() -> read("{\"Number\":\"bad value\"}", Failing.class))
                 .isInstanceOf(UncheckedIOException.class)
                 .hasMessageContaining("bad value")
