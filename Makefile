@@ -1,11 +1,10 @@
 # Run `make help` for a list of targets. Requires JDK 25 or later and Maven 3.10 or later.
 #   M=registry-server   build only this module and its dependencies (lint, fmt)
-#   T=KvEndpointTest    run only this test class or pattern (unit, it, native-test, soak, fuzz, mutation, kubernetes-test)
+#   T=KvEndpointTest    run only this test class or pattern (unit, it, soak, fuzz, mutation, kubernetes-test)
 #   P=registry.server.kv  the package or class to mutate (mutation)
 #   SEED=N              repeat the random choices of an earlier run (soak, fuzz)
 #   MINUTES=20          run each soak test for this long instead of one minute, and each fuzz target for a quarter of it
 #   AOT=no              skip the AOT caches, which saves up to a minute (build, it)
-#   GRAALVM_HOME=DIR    Mandrel 25 or GraalVM Community 25 (native, native-test, native-metadata)
 #   DOCKER=podman       the container engine (images, images-test)
 #   TEST_CONTEXT=NAME   the kubectl context of a disposable cluster (kubernetes-test)
 #   TEST_IMAGE=NAME:TAG an agent image that this cluster can run (kubernetes-test)
@@ -31,9 +30,6 @@ AOT_STAMP := $(HOME_DIR)/.complete-aot
 # The distribution with a bundled Java runtime.
 RUNTIME_DIR := target/with-runtime/registry
 RUNTIME_STAMP := $(RUNTIME_DIR)/.complete$(AOT)
-NATIVE_DIR := target/registry-native
-# The tests that `make native-metadata` traces. Together they use every library.
-TRACED := AutoJoinIT\#onlyMigrationCheck*,ConformanceIT,ConsulDataIT,DamagedDatabaseIT,HaproxyChangeIT,HostSettingsIT,HttpsIT,RuntimeIT,SnapshotInstallIT
 COMMIT := $(shell git describe --always --dirty --abbrev=10 --exclude='*' 2>/dev/null)
 # DOCS_URL is the address of the documentation site, to which the web UI links by default.
 # Maven prints only compiler warnings and test summaries. See .mvn/maven.config.
@@ -42,7 +38,7 @@ MVN = $(call require,mvn,Maven 3.10 or newer) -q -T1 -DskipDistribution $(COMMIT
 NO_UNIT_TESTS := -Dorg.slf4j.simpleLogger.log.org.apache.maven.plugin.surefire=warn
 STEP = $(call require,python3,Python 3) dev/test/test-step.py
 # The tags of the tests that gate no change. docs/internals/testing.md describes all tags.
-LONG := soak,bench,native
+LONG := soak,bench
 # The agents of a test exit before the C2 compiler pays off. `make soak` uses it, because TLS is several times slower
 # without it.
 QUICK_AGENTS := -Dregistry.javaOptions=-XX:TieredStopAtLevel=1
@@ -57,11 +53,11 @@ SOAK = -Dregistry.excludedGroups= -Dgroups=soak -Dregistry.seed=$(SEED) -Dregist
 	-Dtest.timeout=$$((240 + 10 * $(MINUTES)))m
 # Each fuzz target runs for a quarter of MINUTES.
 FUZZ = dev/test/fuzz.sh $$((15 * $(MINUTES))) $(SEED)
-MODULES := api-spec test-support registry-common registry-rpc registry-server registry-agent registry-cli registry-haproxy registry-native
+MODULES := api-spec test-support registry-common registry-rpc registry-server registry-agent registry-cli registry-haproxy
 SOURCES := $(shell find pom.xml .mvn $(MODULES:%=%/pom.xml) $(wildcard $(MODULES:%=%/src/main)) dev/build/dist.sh dev/build/sbom-add.sh dev/build/aot.sh -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help build run test test-steps verify verify-rest verify-ui verify-unit verify-integration test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak soak-unit soak-integration fuzz mutation dist graalvm native native-test native-metadata install-test-kit packages packages-test images images-test kubernetes-test release clean
+.PHONY: help build run test test-steps verify verify-rest verify-ui verify-unit verify-integration test-programs lint unit it reference docs docs-serve fmt interop bench bench-haproxy soak soak-unit soak-integration fuzz mutation dist install-test-kit packages packages-test images images-test kubernetes-test release clean
 
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /  make \1\t/p' $(firstword $(MAKEFILE_LIST)) | expand -t 25
@@ -221,25 +217,6 @@ dist: $(RUNTIME_STAMP) ## build tarballs in target/dist, with and without a Java
 	@# An AOT cache works with only one JDK build, so the portable tarball has none.
 	@sh dev/release/tarball.sh $(HOME_DIR) registry-VERSION '--exclude=*.aot*'
 	@sh dev/release/tarball.sh $(RUNTIME_DIR) registry-VERSION-linux-$$(uname -m)
-
-graalvm:
-	@registry-native/native.sh check
-
-$(NATIVE_DIR)/.complete: $(STAMP) registry-native/native.sh
-	@registry-native/native.sh build
-	@touch $@
-
-native: graalvm $(NATIVE_DIR)/.complete ## build the tarball of the native executable in target/dist; needs GraalVM
-	@sh dev/release/tarball.sh $(NATIVE_DIR) registry-native-VERSION-x86_64
-
-native-test: native test-programs ## run the integration and conformance tests against the native executable
-	@sh dev/install/test-programs.sh native
-	@sh dev/install/earlier.sh target/earlier
-	@registry-native/native.sh test $(STEP) native $(INTEGRATION) $(IT) -Dmaven.test.failure.ignore \
-		-Dregistry.excludedGroups=jvm '-Dgroups=native | !(soak | bench)'
-
-native-metadata: graalvm test-programs $(STAMP) ## update the libraries' metadata for the native executable
-	@registry-native/native.sh trace $(STEP) trace $(INTEGRATION) -Dit.test='$(TRACED)' -Dregistry.excludedGroups=soak
 
 install-test-kit: dist ## install the test cluster library for Java applications in the local Maven repository
 	@sh dev/release/test-kit.sh $(MAVEN_ARGS) $(NO_UNIT_TESTS)

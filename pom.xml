@@ -25,7 +25,6 @@
     <module>registry-agent</module>
     <module>registry-cli</module>
     <module>registry-haproxy</module>
-    <module>registry-native</module>
     <module>scenario-tests</module>
     <module>it-tests</module>
     <module>test-kit</module>
@@ -51,7 +50,6 @@
     <!-- The default of ui_config.docs_url. The Makefile sets this property from DOCS_URL. -->
     <docs.url/>
     <error-prone.version>2.54.0</error-prone.version>
-    <graalvm.version>25.0.5.1</graalvm.version>
     <jackson.version>3.3.1</jackson.version>
     <javalin.version>7.3.0</javalin.version>
     <jctools.version>4.0.7</jctools.version>
@@ -81,7 +79,7 @@
     <skipUnitTests>${skipTests}</skipUnitTests>
     <skipITs>${skipTests}</skipITs>
     <!-- The Makefile changes this property to select the tests of each tier. -->
-    <registry.excludedGroups>soak,bench,native</registry.excludedGroups>
+    <registry.excludedGroups>soak,bench</registry.excludedGroups>
     <registry.reports>${maven.multiModuleProjectDirectory}/target/maven-reports</registry.reports>
     <!-- A module can override this order to start its slowest test classes first, so that the forks finish together. -->
     <surefire.runOrder>alphabetical</surefire.runOrder>

@@ -75,12 +75,6 @@ jobs:
           name: release-${{ matrix.machine }}
           path: target/release
 
-  native:
-    needs: check
-    uses: ./.github/workflows/native.yml
-    with:
-      docs-url: ${{ needs.check.outputs.docs-url }}
-
   build-site:
     needs: check
     runs-on: ubuntu-24.04
@@ -150,11 +144,7 @@ jobs:
           GH_TOKEN: ${{ github.token }}
 
   publish:
-    needs: [images, build-site, build-test-kit, native]
-    # Without !cancelled(), a failure of the native job would skip this job and the ones after it.
-    if: >-
-      !cancelled() && needs.images.result == 'success' && needs.build-site.result == 'success'
-      && needs.build-test-kit.result == 'success'
+    needs: [images, build-site, build-test-kit]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     # Two releases that ran at the same time could both consider themselves the newest.
@@ -186,7 +176,7 @@ jobs:
 
   publish-site:
     needs: publish
-    if: ${{ !cancelled() && needs.publish.result == 'success' && needs.publish.outputs.site == 'true' }}
+    if: needs.publish.outputs.site == 'true'
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
@@ -201,7 +191,6 @@ jobs:
 
   publish-test-kit:
     needs: publish
-    if: ${{ !cancelled() && needs.publish.result == 'success' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:

@@ -142,9 +142,6 @@ jobs:
       - run: kind load docker-image --name registry registry-agent:test
       - run: make kubernetes-test TEST_CONTEXT=kind-registry TEST_IMAGE=registry-agent:test
 
-  native:
-    uses: ./.github/workflows/native.yml
-
   scan:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

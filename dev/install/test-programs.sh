@@ -1,7 +1,7 @@
 #!/bin/sh
 # Makes sure that the programs of `make verify` are installed. As root on a system with apt, the script installs
 # the missing programs. Otherwise it prints the command that installs them and exits with status 1.
-# With the argument "soak" or "native", it includes the programs that only `make soak` or `make native-test` needs.
+# With the argument "soak", it includes the programs that only `make soak` needs.
 set -eu
 PATH=$PATH:/usr/sbin:/sbin
 
@@ -40,8 +40,6 @@ if [ "${1:-}" = soak ]; then
         /usr/lib/postgresql=postgresql
         /usr/lib/python3/dist-packages/consul=python3-consul
     "
-elif [ "${1:-}" = native ]; then
-    required="$required qemu-x86_64=qemu-user"
 fi
 
 programs=

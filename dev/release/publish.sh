@@ -3,7 +3,6 @@
 #
 #   dev/release/publish.sh check          checks the tag, the changelog and the Java version
 #   dev/release/publish.sh build          builds the files for this architecture in target/release
-#   dev/release/publish.sh native         builds the tarball of the native executable in target/dist, with GRAALVM_HOME
 #   dev/release/publish.sh site           builds the documentation site in target/docs
 #   dev/release/publish.sh test-kit       builds the test kit in target/test-kit/bundle
 #   dev/release/publish.sh collect        gathers the files of all builds in target/publish/files, and writes the release notes
@@ -14,7 +13,7 @@
 #   dev/release/publish.sh central        signs the test kit and uploads it to Maven Central
 #
 # GITHUB_REPOSITORY and GITHUB_REF_NAME name the repository and the tag, and DOCS_URL is the address of the site.
-# Steps find the output of earlier jobs in target/parts/release-{x86_64,aarch64,test-kit,native}.
+# Steps find the output of earlier jobs in target/parts/release-{x86_64,aarch64,test-kit}.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -46,10 +45,6 @@ at_least() {
     printf '%s\n' "$2" "$1" | sort --version-sort --check=quiet
 }
 
-java_version() {
-    sed -n 's,^JAVA_VERSION="\(.*\)",\1,p' "$1/release"
-}
-
 # Prints the changelog's section for this version. A release candidate uses the section of its final version.
 changes() {
     awk -v version="${version%%-*}" '/^## / { found = $2 == version; next } found' CHANGELOG.md
@@ -73,31 +68,16 @@ step_check() {
     [[ $pom == "$version" ]] || fail "the tag $tag does not match the version $pom in pom.xml"
     [[ -n $(changes) ]] || fail "CHANGELOG.md has no section \"## ${version%%-*}\""
     jdk=$(sh dev/build/find-jdk.sh)
-    java=$(java_version "$jdk")
+    java=$(sed -n 's,^JAVA_VERSION="\(.*\)",\1,p' "$jdk/release")
     at_least "$java" "$MIN_JAVA_VERSION" || fail "$jdk is Java $java, but a release requires $MIN_JAVA_VERSION or later"
-}
-
-# Runs a target of the Makefile with the values of this release.
-make_for_release() {
-    fill_placeholders
-    # Without COMMIT, the filled-in placeholders would add "-dirty" to the version.
-    MAINTAINER="$owner <$owner@users.noreply.github.com>" \
-        make "$1" COMMIT="$(git rev-parse --short=10 HEAD)" DOCS_URL="${DOCS_URL:?}"
 }
 
 step_build() {
     step_check
-    make_for_release release
-}
-
-# The toolchain needs only the quarterly update, which is the first three numbers of a Java version. See ADR 8.
-step_native() {
-    local java required
-    java=$(java_version "${GRAALVM_HOME:?}")
-    required=$(cut -d . -f 1-3 <<<"$MIN_JAVA_VERSION")
-    at_least "$java" "$required" || fail "$GRAALVM_HOME is Java $java, but the native executable requires $required or later:" \
-        "raise the version of Mandrel in .github/workflows/native.yml"
-    make_for_release native
+    fill_placeholders
+    # Without COMMIT, the filled-in placeholders would add "-dirty" to the version.
+    MAINTAINER="$owner <$owner@users.noreply.github.com>" \
+        make release COMMIT="$(git rev-parse --short=10 HEAD)" DOCS_URL="${DOCS_URL:?}"
 }
 
 step_site() {
@@ -113,13 +93,11 @@ step_test_kit() {
 }
 
 step_collect() {
-    local file name native=()
-    # This part is missing if the native executable failed its tests, or if its toolchain is too old.
-    [[ ! -d $parts/release-native ]] || native=("$parts"/release-native/*)
+    local file name
     rm -rf "$out"
     mkdir -p "$out/files"
     # Both builds contain the architecture-independent files. The copies from the x86-64 build replace the others.
-    for file in "$parts"/release-{aarch64,x86_64}/* "${native[@]}" "$parts/release-test-kit/${group//.//}/test-kit/$version/test-kit-$version".{jar,pom}; do
+    for file in "$parts"/release-{aarch64,x86_64}/* "$parts/release-test-kit/${group//.//}/test-kit/$version/test-kit-$version".{jar,pom}; do
         name=${file##*/}
         # GitHub would rename a file with a tilde, which the package versions of a release candidate contain.
         cp "$file" "$out/files/${name//\~/-}"

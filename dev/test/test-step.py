@@ -59,8 +59,6 @@ def repeat_command(result):
     if method and name != "ArchitectureTest":
         name += "#" + method
     target = "it" if (result.report.parent / "failsafe-summary.xml").exists() else "unit"
-    if result.report.parent.parent.name == "native":
-        target = "native-test"
     return f"make {target} T='{name}'"
 
 

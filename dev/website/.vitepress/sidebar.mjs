@@ -131,7 +131,6 @@ const sections = {
     'HAProxy controller': 'internals/haproxy-controller',
     'Threads and locks': 'internals/concurrency',
     'Performance': 'internals/performance',
-    'Native executable': 'internals/native',
     'Interoperability tests': 'internals/interop',
   },
 }

@@ -45,13 +45,11 @@ final class ClientRestartIT {
             repeatUntilInTime(() -> survivesRestart(client, "TERM", server));
             client.agent().reconfigure("leave_on_terminate", true);
             repeatUntilInTime(() -> survivesRestart(client, "KILL", server));
-            if (Launcher.isJvm()) {
-                repeatUntilInTime(() -> {
-                    // A package upgrade replaces the Java runtime and then sends SIGTERM.
-                    install(java);
-                    return survivesRestart(client, "TERM", server);
-                });
-            }
+            repeatUntilInTime(() -> {
+                // A package upgrade replaces the Java runtime and then sends SIGTERM.
+                install(java);
+                return survivesRestart(client, "TERM", server);
+            });
 
             String session = acquireLock(client, server);
             // leave_on_terminate is now true (the default for clients), so SIGTERM makes the agent leave.

@@ -246,8 +246,7 @@ final class ConformanceIT {
                     "root",
                     "--bin",
                     consul.toString(),
-                    // Without a JVM, each command runs as a process of its own.
-                    "--java=" + (Launcher.isJvm() ? System.getProperty("java.home") + "/bin/java" : ""),
+                    "--java=" + System.getProperty("java.home") + "/bin/java",
                     "--out",
                     responses.toString(),
                     "--only",

@@ -7,7 +7,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.OpenApi;
@@ -21,7 +20,6 @@ final class ReferenceIT {
     private static final Path REFERENCE = REPOSITORY.resolve("docs/reference");
 
     @Test
-    @Tag("jvm")
     void commandPagesMatchTheHelpTexts() throws IOException {
         assertCurrent("cli.md", commandPage("registry.cli.ManualPages"));
         assertCurrent("haproxy-cli.md", commandPage("registry.haproxy.ManualPages"));

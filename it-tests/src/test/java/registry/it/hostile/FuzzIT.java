@@ -14,7 +14,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalLong;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -75,8 +74,7 @@ final class FuzzIT {
             send(agent, new FuzzInputs(random, CAPTURES), count / 5, validator);
             assertNoFailures(agent, validator, seed);
             deleteFuzzData(agent);
-            OptionalLong before =
-                    Launcher.isJvm() ? OptionalLong.of(residentAfterCollection(agent)) : OptionalLong.empty();
+            long before = residentAfterCollection(agent);
 
             send(agent, new FuzzInputs(random, CAPTURES), count - count / 5, validator);
             assertNoFailures(agent, validator, seed);
@@ -90,11 +88,9 @@ final class FuzzIT {
             System.out.printf(
                     "fuzz: %d inputs %s, 0 hangs, statuses %s, seed %d%n",
                     validator.sent.get(), validator.kinds, new TreeMap<>(validator.statuses), seed);
-            if (before.isPresent()) {
-                long growth = residentAfterCollection(agent) - before.getAsLong();
-                System.out.printf("fuzz: memory grew by %d MiB%n", growth / MIB);
-                assertThat(growth).as("memory growth in bytes, seed %d", seed).isLessThan(64 * MIB);
-            }
+            long growth = residentAfterCollection(agent) - before;
+            System.out.printf("fuzz: memory grew by %d MiB%n", growth / MIB);
+            assertThat(growth).as("memory growth in bytes, seed %d", seed).isLessThan(64 * MIB);
             assertBaselineDataIntact(agent);
 
             agent.kill();

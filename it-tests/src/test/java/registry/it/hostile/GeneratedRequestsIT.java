@@ -30,7 +30,6 @@ import java.util.stream.Stream;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLSocketFactory;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -44,7 +43,6 @@ import registry.it.fixture.AgentPorts;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Certificates;
 import registry.it.fixture.JvmFootprint;
-import registry.it.fixture.Launcher;
 import registry.it.fixture.Ports;
 import registry.it.fixture.Soak;
 import registry.it.hostile.HostileRequests.Framing;
@@ -247,10 +245,10 @@ final class GeneratedRequestsIT {
         assertThat(agent.isAlive()).as(agent::logTail).isTrue();
     }
 
-    /** An agent's resources. The native executable has no {@code jcmd}, so its memory is null. */
-    private record Usage(@Nullable JvmFootprint memory, long descriptors) {
+    /** An agent's resources. */
+    private record Usage(JvmFootprint memory, long descriptors) {
         static Usage of(AgentProcess agent) throws IOException {
-            JvmFootprint memory = Launcher.isJvm() ? JvmFootprint.of(agent) : null;
+            JvmFootprint memory = JvmFootprint.of(agent);
             try (Stream<Path> open = Files.list(Path.of("/proc/" + agent.pid() + "/fd"))) {
                 return new Usage(memory, open.count());
             }
@@ -258,7 +256,7 @@ final class GeneratedRequestsIT {
 
         boolean isWithin(Usage before, Usage growth) {
             return descriptors <= before.descriptors + growth.descriptors
-                    && (memory == null || memory.isWithin(before.memory, growth.memory));
+                    && memory.isWithin(before.memory, growth.memory);
         }
     }
 

@@ -164,7 +164,6 @@ final class UnauthenticatedLoadIT {
     }
 
     @Test
-    @Tag("jvm")
     void keepsLatencyAndMemoryBoundedUnderAttack() throws Exception {
         AgentPorts ports = AgentPorts.free();
         AgentPorts clientPorts = AgentPorts.free();

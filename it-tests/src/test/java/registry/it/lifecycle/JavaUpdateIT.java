@@ -10,7 +10,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
@@ -23,7 +22,6 @@ import registry.testsupport.RequiresPrograms;
 import tools.jackson.databind.JsonNode;
 
 /** Tests running daemons whose Java runtime or installation has changed on disk. */
-@Tag("jvm")
 final class JavaUpdateIT {
     /**
      * Creates a runtime in $2 from links to the one in $1. The files from whose real paths Java derives its home

@@ -13,7 +13,6 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -51,7 +50,6 @@ class LauncherIT {
     }
 
     @Test
-    @Tag("jvm")
     void sbomListsAllLibraries() throws Exception {
         String sboms = Files.readString(HOME.resolve("lib/registry-cli.cdx.json"))
                 + Files.readString(HOME.resolve("lib/registry-haproxy.cdx.json"));
@@ -74,7 +72,6 @@ class LauncherIT {
     }
 
     @Test
-    @Tag("jvm")
     void reportsMissingJavaInOneLine() throws Exception {
         Path java = dir.resolve("no-such-java");
         Result result = run(HOME, Map.of("REGISTRY_JAVA", java.toString()), "members");
@@ -83,7 +80,6 @@ class LauncherIT {
     }
 
     @Test
-    @Tag("jvm")
     void skipsOutdatedJava() throws Exception {
         Path old = Files.createDirectories(dir.resolve("jdk-17/bin"));
         Files.createSymbolicLink(old.resolve("java"), Path.of("/bin/false"));
@@ -104,7 +100,6 @@ class LauncherIT {
         "members, -XX:MaxRAM=1g, cli",
         "members, -XX:ActiveProcessorCount=1, cli"
     })
-    @Tag("jvm")
     @RequiresPrograms("curl")
     void aotCacheMatchesLauncherFlags(String command, String option, String cache) throws Exception {
         assertThat(HOME.resolve("lib/" + cache + ".aot")).exists();
@@ -116,7 +111,6 @@ class LauncherIT {
     }
 
     @Test
-    @Tag("jvm")
     @RequiresPrograms("curl")
     void haproxyCommandsUseTheirAotCache() throws Exception {
         var result = Launcher.run(
@@ -129,7 +123,6 @@ class LauncherIT {
 
     @ParameterizedTest
     @CsvSource({"status, false", "reload, false", "status -log-level=debug, true", "check, true"})
-    @Tag("jvm")
     void haproxyStatusAndReloadStartLogbackOnlyOnRequest(String command, boolean startsLogback) throws Exception {
         String launcher = HOME.resolve("bin/registry-haproxy").toString();
         var result = Launcher.run(
@@ -142,7 +135,6 @@ class LauncherIT {
     }
 
     @Test
-    @Tag("jvm")
     void printsJvmWarningToStandardError() throws Exception {
         Result result = run(HOME, Map.of("REGISTRY_JAVA_OPTS", "-Xlog:gc+jni+cds"), "keygen");
 
@@ -152,7 +144,6 @@ class LauncherIT {
 
     /** {@code System.exit} loads a logger, and opens every jar to find it. */
     @Test
-    @Tag("jvm")
     void successfulCommandExitsWithoutLoadingLogger() throws Exception {
         Result result = run(HOME, Map.of("REGISTRY_JAVA_OPTS", "-Xlog:class+init:stderr"), "keygen");
 
@@ -162,7 +153,6 @@ class LauncherIT {
     }
 
     @Test
-    @Tag("jvm")
     void successfulCommandExitsWhileAnotherThreadRuns() throws Exception {
         Path program = Files.writeString(dir.resolve("Lingering.java"), """
                 void main() {
@@ -181,7 +171,6 @@ class LauncherIT {
 
     @ParameterizedTest
     @CsvSource({"1g, '', 512", "24g, '', 12288", "24g, 300m, 300"})
-    @Tag("jvm")
     void heapIsHalfOfTheMemoryUnlessOverridden(String memory, String heap, int megabytes) throws Exception {
         Result result = run(
                 HOME,
@@ -208,7 +197,6 @@ class LauncherIT {
             """;
 
     @Test
-    @Tag("jvm")
     void reapsOrphansWhenRunningAsPid1() throws Exception {
         assertThat(runAsPid1(ORPHANS, "exec \"$@\" agent")).isEqualTo(new Result(7, "ended\n", ""));
     }
@@ -218,7 +206,6 @@ class LauncherIT {
                     printf value | "$@" kv put key - ; value
                     "$@" kv put key - <&-            ; ''
                     """)
-    @Tag("jvm")
     void passesStandardInputOnWhenRunningAsPid1(String command, String input) throws Exception {
         assertThat(runAsPid1("#!/bin/sh\ncat\n", command)).isEqualTo(new Result(0, input, ""));
     }
@@ -238,14 +225,12 @@ class LauncherIT {
     }
 
     @Test
-    @Tag("jvm")
     void disablesVulnerableBase64DecoderOfC2() throws Exception {
         Map<String, String> variables = Map.of("REGISTRY_JAVA_OPTS", "-XX:+PrintFlagsFinal -version");
         assertThat(run(HOME, variables, "agent").out()).containsPattern("UseBASE64Intrinsics += false");
     }
 
     @Test
-    @Tag("jvm")
     void selectsEnglishSystemMessagesForTheJvm() throws Exception {
         Path java = Files.writeString(dir.resolve("java"), "#!/bin/sh\nenv\n");
         assertThat(java.toFile().setExecutable(true)).isTrue();
@@ -263,7 +248,6 @@ class LauncherIT {
         "registry-haproxy, run, false",
         "registry-haproxy, check, true"
     })
-    @Tag("jvm")
     void everyCommandUsesJvmOptionsButDaemonsDoNotPassThemOn(String program, String command, boolean isInherited)
             throws Exception {
         List<String> launch = List.of(HOME.resolve("bin/" + program).toString(), command);
@@ -274,7 +258,6 @@ class LauncherIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"registry", "registry-haproxy"})
-    @Tag("jvm")
     void reloadOfUnitDoesNotUseJvmOptionsOfDaemon(String program) throws Exception {
         String reload = Files.readAllLines(HOME.resolve("etc/systemd/" + program + ".service")).stream()
                 .filter(line -> line.matches("ExecReload=.*/opt/registry/.*"))
@@ -287,15 +270,13 @@ class LauncherIT {
                 .doesNotContain("-Dgiven");
     }
 
-    /** Reads the sources, to include every branch and the launchers of the native executable. */
+    /** Reads the sources, to include every branch. */
     @ParameterizedTest
     @ValueSource(
             strings = {
                 "registry-cli/src/main/dist/bin/registry",
                 "registry-cli/src/main/dist/lib/launcher.sh",
-                "registry-haproxy/src/main/dist/bin/registry-haproxy",
-                "registry-native/src/main/dist/lib/launcher.sh",
-                "registry-native/src/main/dist/runtime/bin/keytool"
+                "registry-haproxy/src/main/dist/bin/registry-haproxy"
             })
     void assignsOnlyReservedNames(String script) throws IOException {
         // An assignment before `read` applies only to that command.
@@ -342,7 +323,6 @@ class LauncherIT {
     }
 
     @Test
-    @Tag("jvm")
     void silentlyIgnoresCorruptAotCache() throws Exception {
         Path copy = copyOfHome();
         Files.writeString(copy.resolve("lib/cli.aot"), "not a cache");
@@ -351,7 +331,6 @@ class LauncherIT {
     }
 
     @Test
-    @Tag("jvm")
     void ignoresAotCacheOfDifferentJdk() throws Exception {
         Path copy = copyOfHome();
         Files.writeString(copy.resolve("lib/cli.aot.jdk"), "some other build\n");

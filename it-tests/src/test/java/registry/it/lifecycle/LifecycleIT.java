@@ -100,7 +100,6 @@ final class LifecycleIT {
      */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    @Tag("jvm")
     void leavesOnTerminateUnlessBundledRuntimeWasReplaced(boolean isBundled, @TempDir Path home) throws Exception {
         Path jdk = Path.of(System.getProperty("java.home"));
         Path runtime = home.resolve("runtime");
@@ -216,7 +215,6 @@ final class LifecycleIT {
     }
 
     @Test
-    @Tag("jvm")
     void reportsRequiredJavaVersionWhenJavaIsMissing() throws Exception {
         Sandbox sandbox;
         try {

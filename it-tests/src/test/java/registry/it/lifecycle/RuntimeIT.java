@@ -20,7 +20,6 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -32,11 +31,7 @@ import registry.it.fixture.Launcher;
 import registry.it.fixture.Ports;
 import tools.jackson.databind.JsonNode;
 
-/**
- * Tests behavior that a JVM provides and that the native executable must match, and the use of libraries that otherwise
- * only unit tests reach. {@code make native-metadata} runs these tests on the JVM.
- */
-@Tag("native")
+/** Tests what the launcher and the JVM provide: signals, orphans, the heap size, name lookups and cryptography. */
 final class RuntimeIT {
     @TempDir
     private Path directory;
@@ -59,7 +54,7 @@ final class RuntimeIT {
             agent.spawn();
             Path executable = Path.of("/proc/" + agent.pid() + "/exe");
             await().pollInterval(Duration.ofMillis(1))
-                    .until(() -> executable.toRealPath().toString().matches(".*/(java|registry)"));
+                    .until(() -> executable.toRealPath().endsWith("java"));
             await().pollInterval(Duration.ofMillis(1))
                     .failFast(() -> !agent.isAlive())
                     .until(() -> {

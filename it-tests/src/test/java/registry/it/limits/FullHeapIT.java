@@ -28,7 +28,6 @@ import tools.jackson.databind.ObjectMapper;
  */
 @Tag("soak")
 @ExtendWith(NodeLogs.class)
-@Tag("native")
 final class FullHeapIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ObjectMapper JSON = new ObjectMapper();

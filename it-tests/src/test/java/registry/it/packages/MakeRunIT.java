@@ -15,7 +15,6 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.it.fixture.Launcher;
@@ -23,7 +22,6 @@ import registry.it.fixture.SteadyLoad;
 import registry.testsupport.RequiresPrograms;
 
 /** Tests the {@code make run} demo by running the commands that it prints. */
-@Tag("jvm")
 @RequiresPrograms({"curl", "haproxy"})
 final class MakeRunIT {
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();

@@ -11,7 +11,6 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -20,7 +19,6 @@ import registry.it.fixture.Launcher;
 import registry.testsupport.RequiresPrograms;
 
 /** Builds the Debian packages with {@code dev/release/packages.sh} and inspects the unpacked files. */
-@Tag("jvm")
 @RequiresPrograms("dpkg-deb")
 final class PackageContentsIT {
     /**

@@ -13,7 +13,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 import registry.it.fixture.Launcher;
 import registry.it.fixture.Launcher.Result;
 
@@ -117,39 +116,9 @@ final class PublishScriptTest {
         }
     }
 
-    @ParameterizedTest
-    @CsvSource({
-        "25.0.5.1, 25.0.5, true",
-        "25.0.5.1, 25.0.10, true",
-        "25.0.5.1, 25.0.4.1, false",
-        "25.0.5.1, 25, false",
-        "25.0.5.1, '', false",
-        "25.0.6, 25.0.6, true",
-        "25.0.6, 25.0.5.1, false"
-    })
-    void buildsNativeExecutableOnlyWithRequiredQuarterlyUpdate(String minimum, String java, boolean isBuilt)
-            throws IOException {
-        write("release", "JAVA_VERSION=\"99\"\n");
-        write("mandrel/release", "JAVA_VERSION=\"" + java + "\"\n");
-        write("dev/release/fill-placeholders.sh", "");
-        writeStub("git", "");
-        writeStub("make", "echo built $1");
-        String script = """
-                sed -i '/^MIN_JAVA_VERSION=/s/=.*/=%s/' dev/release/publish.sh
-                GRAALVM_HOME=mandrel DOCS_URL=https://docs.example dev/release/publish.sh native
-                """;
-
-        Result result = sh("v1.2.0", script.formatted(minimum));
-
-        assertThat(result.exit()).as(result.all()).isEqualTo(isBuilt ? 0 : 1);
-        assertThat(result.out().contains("built native")).isEqualTo(isBuilt);
-        assertThat(result.err().contains("raise the version of Mandrel")).isEqualTo(!isBuilt);
-    }
-
-    @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void collectsNativeExecutableOnlyIfItsJobUploadedIt(boolean isUploaded) throws IOException {
-        String tarball = "registry-native-1.2.0-rc.1-x86_64.tar.gz";
+    @Test
+    void collectsPackagesWithChecksumsAndReleaseNotes() throws IOException {
+        String name = "registry_1.2.0-rc.1_amd64.deb";
         String testKit = "test-kit/io/github/acme/registry/test-kit/1.2.0/test-kit-1.2.0";
         write("CHANGELOG.md", """
                 ## 1.2.0
@@ -163,15 +132,13 @@ final class PublishScriptTest {
         for (String part : List.of("x86_64/SHA256SUMS", "aarch64/SHA256SUMS", testKit + ".jar", testKit + ".pom")) {
             write("target/parts/release-" + part, "");
         }
-        if (isUploaded) {
-            write("target/parts/release-native/" + tarball.replace("-rc", "~rc"), "");
-        }
+        write("target/parts/release-x86_64/" + name.replace("-rc", "~rc"), "");
 
         Result result = sh("v1.2.0", "dev/release/publish.sh collect");
 
         assertThat(result.exit()).as(result.all()).isZero();
         String checksums = Files.readString(directory.resolve("target/publish/files/SHA256SUMS"));
-        assertThat(checksums.contains(tarball)).as(checksums).isEqualTo(isUploaded);
+        assertThat(checksums).contains(name);
         assertThat(directory.resolve("target/publish/notes.md"))
                 .content()
                 .contains("/Acme/Tools/blob/main/docs/guide.md)")

@@ -20,7 +20,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import javax.net.ssl.SSLContext;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.common.client.RegistryClient;
@@ -180,7 +179,6 @@ final class HttpsIT {
 
     /** Go and curl send names with underscores, such as those of containers. */
     @Test
-    @Tag("jvm")
     @RequiresPrograms("openssl")
     void acceptsServerNameWithUnderscore(@TempDir Path directory) throws Exception {
         int port = Ports.free();
@@ -196,7 +194,6 @@ final class HttpsIT {
 
     /** The JDK renews its TLS 1.3 keys after 2^37 bytes. This test lowers that limit to 2^18. */
     @Test
-    @Tag("jvm")
     void connectionSurvivesKeyUpdatesOfTheAgent(@TempDir Path directory) throws Exception {
         Path security = Files.writeString(
                 directory.resolve("java.security"),

@@ -16,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import javax.tools.ToolProvider;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import registry.api.json.Json;
@@ -29,7 +28,6 @@ import tools.jackson.databind.JsonNode;
  * Tests upgrades and rollbacks in a cluster that runs two builds. The older build is this distribution. The newer build
  * adds {@code TrialFeature} at feature level 100, which is above the level of any release.
  */
-@Tag("jvm")
 final class FeatureLevelIT {
     private static final Path SERVER_SOURCES = Path.of("../registry-server/src");
     private static final String TOO_OLD = "the cluster requires feature level 100, but this server supports only level";

@@ -14,7 +14,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import registry.api.json.Json;
 import registry.common.client.RegistryClient;
@@ -216,42 +215,6 @@ final class RollingUpgradeIT {
                 sessions.stop();
                 assertThat(sessions.violations()).isEmpty();
             }
-        }
-    }
-
-    /** Each agent switches to the JVM and back, so each build reads the other's data. */
-    @Test
-    @Tag("native")
-    void keepsAcknowledgedWritesWhileSwitchingBuilds() throws Exception {
-        Path jvmBuild = Launcher.home().resolveSibling("registry/bin/registry");
-        assertThat(Launcher.isJvm()).isFalse();
-        String gossipKey = Launcher.run("", "keygen").out().strip();
-        try (Cluster cluster =
-                Cluster.of(3).clients(1).with("encrypt", gossipKey).start()) {
-            Node client = cluster.node("c1");
-            client.put("/v1/agent/service/register", "{\"Name\":\"web\"}");
-            List<Integer> written;
-            try (var writer = new Writer(client.client())) {
-                for (Path build : List.of(jvmBuild, Launcher.registry())) {
-                    for (Node node : cluster.nodes()) {
-                        node.kill();
-                        node.agent().command(build);
-                        node.restart();
-                        cluster.awaitMembers(4);
-                        writer.awaitMore(20);
-                    }
-                }
-                written = writer.stop();
-            }
-            for (Node server : cluster.servers()) {
-                await().untilAsserted(() -> {
-                    String keys = server.get("/v1/kv/upgrade/?keys&stale").text();
-                    assertThat(written).allMatch(number -> keys.contains("/" + number + "\""));
-                    assertThat(server.getJson("/v1/health/service/web?passing&stale"))
-                            .hasSize(1);
-                });
-            }
-            assertThat(client.getJson("/v1/agent/services").has("web")).isTrue();
         }
     }
 
