@@ -103,6 +103,12 @@ class ArchitectureTest {
             noClasses().should().accessTargetWhere(isJdkMember("LockSupport\\.unpark"));
 
     @ArchTest
+    static final ArchRule noClassStartsProcessesThroughTheJdk = noClasses()
+            .should()
+            .accessTargetWhere(isJdkMember("ProcessBuilder\\.start.*|Runtime\\.exec"))
+            .because("ChildProcess starts them; see docs/internals/adr/0010-process-launch.md");
+
+    @ArchTest
     static final ArchRule dependsOnlyOnPublicApi = classes()
             .should()
             .onlyDependOnClassesThat(resideInAnyPackage(
