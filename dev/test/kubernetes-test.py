@@ -93,7 +93,8 @@ class Guide:
     """The shell blocks of the guide. A block is selected by its whole text, or by a text that only it contains."""
 
     def __init__(self):
-        page = (ROOT / "docs/guides/kubernetes.md").read_text()
+        upgrade = (ROOT / "docs/reference/development-builds.md").read_text()
+        page = (ROOT / "docs/guides/kubernetes.md").read_text() + upgrade.split("## Kubernetes without ACLs")[1]
         self.blocks = [textwrap.dedent(block) for block in re.findall(r"```shell\n(.*?) *```", page, re.DOTALL)]
         self.unused = set(self.blocks)
 

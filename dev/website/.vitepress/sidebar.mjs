@@ -112,6 +112,7 @@ const sections = {
     'Benchmarks': 'reference/benchmarks',
     'Web UI': 'reference/web-ui',
     'Versioning': 'reference/versioning',
+    'Earlier development builds': 'reference/development-builds',
   },
   'Differences from Consul': 'differences-from-consul',
   'Internals': {
