@@ -104,6 +104,7 @@ const sections = {
     'Prepared queries': 'reference/prepared-queries',
     'Federation': 'reference/federation',
     'ACL rules': 'reference/acl',
+    'Consul compatibility': 'reference/consul-compatibility',
     'Snapshots and Consul data': 'reference/consul-data',
     'Metrics': 'reference/metrics',
     'Test cluster': 'reference/test-cluster',

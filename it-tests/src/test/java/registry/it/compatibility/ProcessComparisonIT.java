@@ -17,7 +17,7 @@ import registry.it.fixture.Launcher;
 
 /**
  * Compares what child processes and process tools see of registry and of a real Consul, when each is started through a
- * link. "Processes" in {@code docs/differences-from-consul.md} lists the differences, which this test omits.
+ * link. "Processes" in {@code docs/reference/consul-compatibility.md} lists the differences, which this test omits.
  */
 final class ProcessComparisonIT {
     /** Names that are common in scripts, and names that the launcher changes for the JVM. */
