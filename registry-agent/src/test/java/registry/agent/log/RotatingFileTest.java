@@ -58,6 +58,12 @@ class RotatingFileTest {
     }
 
     @Test
+    void rotatesWhenSizeEqualsLimit() throws IOException {
+        log(new LogFile(directory + "/", "full\n".length(), DAY, 0), "full", "next");
+        assertThat(directory.resolve("consul.log")).hasContent("next");
+    }
+
+    @Test
     void rotatesWhenAgeLimitIsReached() throws IOException {
         var config = new LogFile(directory.resolve("a.txt").toString(), 0, DAY, 0);
         log(config, "old");
