@@ -16,7 +16,7 @@ import registry.api.ApiException;
 import registry.api.Member;
 
 /** A fake membership for a cluster of one server. */
-final class FakeMembers extends EmptyMembership implements Membership {
+public final class FakeMembers extends EmptyMembership implements Membership {
     private final Member self = new Member(
             "n1",
             "127.0.0.1",
@@ -51,7 +51,7 @@ final class FakeMembers extends EmptyMembership implements Membership {
     final List<String> keyringRequests = new CopyOnWriteArrayList<>();
 
     /** The members that are listed after this node. */
-    final List<Member> others = new CopyOnWriteArrayList<>();
+    public final List<Member> others = new CopyOnWriteArrayList<>();
 
     private final UserEvents events = new UserEvents();
 
