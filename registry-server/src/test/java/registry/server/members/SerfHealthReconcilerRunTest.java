@@ -7,6 +7,9 @@ import static registry.common.identity.MembershipView.State.FAILED;
 import static registry.common.identity.MembershipView.State.LEFT;
 import static registry.server.TestServer.RECONNECT_TIMEOUT;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;
@@ -18,6 +21,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.slf4j.LoggerFactory;
 import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
 import registry.api.CatalogRegistration;
@@ -287,6 +291,43 @@ class SerfHealthReconcilerRunTest {
                             .port())
                     .isEqualTo(port);
         }
+    }
+
+    @Test
+    void warnsOfMemberWithNameOfExternalNodeOrIdOfLiveNode() {
+        var external = new Node("", "external", "10.0.0.3", "dc1", null, null, null, 0, 0);
+        catalog.add(CatalogRegistration.on(external, null, List.of(), false));
+        member("external", 3, ALIVE);
+        member("copy", 2, ALIVE);
+
+        assertThat(warningsOfRunAfter(SECOND))
+                .anyMatch(warning -> warning.matches(".*node=external .*an external node.*"))
+                .anyMatch(warning -> warning.matches(".*node=copy .*belongs to node n2.*"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"4, 10.0.0.2, registry force-leave guarded", "3, 10.0.0.9, at a different address"})
+    void warnsOfMemberThatContradictsProtectedNodeOnceConfirmed(int nodeId, String address, String advice) {
+        register("guarded", id(3));
+        protect("guarded");
+        gossip.put("guarded", address, 0, ALIVE, id(nodeId));
+
+        assertThat(warningsOfRunAfter(SECOND)).noneMatch(warning -> warning.contains("node=guarded"));
+        assertThat(warningsOfRunAfter(CatalogMembers.CONFIRMATION_DELAY))
+                .anyMatch(warning -> warning.contains("node=guarded") && warning.contains(advice));
+    }
+
+    private List<String> warningsOfRunAfter(Duration delay) {
+        var log = (Logger) LoggerFactory.getLogger(CatalogMembers.class);
+        var events = new ListAppender<ILoggingEvent>();
+        events.start();
+        log.addAppender(events);
+        try {
+            runAfter(delay);
+        } finally {
+            log.detachAppender(events);
+        }
+        return events.list.stream().map(ILoggingEvent::getFormattedMessage).toList();
     }
 
     private void runAfter(Duration delay) {
