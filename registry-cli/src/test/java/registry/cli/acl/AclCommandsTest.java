@@ -32,6 +32,22 @@ class AclCommandsTest {
     }
 
     @Test
+    void updateOfRolePreservesExistingFieldsUnlessMergingIsOff() {
+        String role = """
+                {"ID":"%s","Name":"r","Description":"kept-text","Policies":[{"ID":"kept-policy"}],
+                "TemplatedPolicies":[{"TemplateName":"builtin/dns"}]}
+                """.formatted(ID);
+        line.on("GET /v1/acl/role/" + ID, 200, role).on("PUT /v1/acl/role/" + ID, 200, role);
+        String[] preserved = {"kept-text", "kept-policy", "builtin/dns"};
+
+        line.run("acl", "role", "update", "-id=" + ID, "-name=s");
+        assertThat(line.requests().getLast()).startsWith("PUT").contains(preserved);
+
+        line.run("acl", "role", "update", "-id=" + ID, "-name=s", "-no-merge");
+        assertThat(line.requests().getLast()).startsWith("PUT").doesNotContain(preserved);
+    }
+
+    @Test
     void printsExpirationTimeInUtc() {
         line.on("GET /v1/acl/token/self", 200, "{\"ExpirationTime\":\"2026-11-23T01:00:00+02:00\"}");
 
