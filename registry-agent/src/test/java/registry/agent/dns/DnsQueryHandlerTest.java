@@ -728,6 +728,16 @@ class DnsQueryHandlerTest {
         }
     }
 
+    /** A resolver needs the SOA record to cache an empty answer (RFC 2308, section 5). */
+    @Test
+    void addsSoaOnlyIfNoInstanceHasRecordOfRequestedType() throws IOException {
+        catalog.node("a", "10.0.0.1", Map.of()).service("a", "web", "", 80, "passing");
+        assertThat(udp("web.service.consul.", Type.A).getSection(Section.AUTHORITY))
+                .isEmpty();
+        assertThat(udp("web.service.consul.", Type.AAAA).getSection(Section.AUTHORITY))
+                .hasSize(1);
+    }
+
     @Test
     void resolvesServicePtrWithOneCatalogRead() throws IOException {
         catalog.node("a", "10.0.0.1", Map.of());
