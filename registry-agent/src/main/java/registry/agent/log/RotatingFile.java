@@ -94,13 +94,12 @@ final class RotatingFile extends OutputStream {
 
     @Override
     public void write(byte[] line, int offset, int count) throws IOException {
-        boolean isFull = config.rotateBytes() > 0 && length >= config.rotateBytes();
         Instant now = clock.now();
         if (now.isBefore(created)) {
             // The clock has been set back. If it is wrong, rotating now would make this file look like the oldest.
             created = now;
         }
-        if (isFull || !now.isBefore(created.plus(config.rotateDuration()))) {
+        if (isRotationDue(now)) {
             rotate();
         }
         if (reopenRequested) {
@@ -135,27 +134,39 @@ final class RotatingFile extends OutputStream {
         created = clock.now();
     }
 
+    private boolean isRotationDue(Instant now) {
+        boolean isFull = config.rotateBytes() > 0 && length >= config.rotateBytes();
+        return isFull || !now.isBefore(created.plus(config.rotateDuration()));
+    }
+
     private void rotate() {
         reopenRequested = true;
         // Reset the size and age first, so that they are also reset if the rotation fails.
         // Otherwise logging the failure would trigger another rotation.
         resetCounters();
-        // Keep the names distinct and in order, unless that would carry a wrong time forward.
-        boolean isSlightlyBehind =
-                !created.isAfter(renamedAt) && created.plus(MAX_NAME_LEAD).isAfter(renamedAt);
-        renamedAt = isSlightlyBehind ? renamedAt.plusNanos(1) : created;
+        renamedAt = nextNameTime(renamedAt, /* now= */ created);
+        int maxFiles = config.rotateMaxFiles();
         try {
-            if (config.rotateMaxFiles() < 0) {
+            if (maxFiles < 0) {
                 Files.deleteIfExists(file);
-            } else {
-                Files.move(file, file.resolveSibling("%s-%019d%s".formatted(stem, nanos(renamedAt), extension)));
+                deleteOldest(/* keep= */ 0);
+                return;
             }
-            if (config.rotateMaxFiles() != 0) {
-                deleteOldest(Math.max(0, config.rotateMaxFiles()));
+            Files.move(file, file.resolveSibling("%s-%019d%s".formatted(stem, nanos(renamedAt), extension)));
+            boolean isLimited = maxFiles > 0;
+            if (isLimited) {
+                deleteOldest(maxFiles);
             }
         } catch (IOException | UncheckedIOException e) {
             log.error("failed to rotate log file: error=\"{}\"", DurableFiles.explain(e));
         }
+    }
+
+    /** Returns a time that keeps the names distinct and in order, unless that would carry a wrong time forward. */
+    private static Instant nextNameTime(Instant previous, Instant now) {
+        boolean isSlightlyBehind =
+                !now.isAfter(previous) && now.plus(MAX_NAME_LEAD).isAfter(previous);
+        return isSlightlyBehind ? previous.plusNanos(1) : now;
     }
 
     private static long nanos(Instant time) {
