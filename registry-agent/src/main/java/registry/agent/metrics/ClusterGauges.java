@@ -1,10 +1,12 @@
 package registry.agent.metrics;
 
-import java.util.SortedMap;
+import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import registry.agent.gossip.Membership;
 import registry.api.Member;
 import registry.server.Server;
+import registry.server.raft.Consensus;
 
 /**
  * Gauges for the number of alive clients and servers in the cluster. On a server, they also report the Raft indexes and
@@ -16,30 +18,30 @@ public record ClusterGauges(Membership membership, @Nullable Server server, Stri
         implements Metrics.Gauges {
     @Override
     public void read(Sink sink) {
-        var members = membership.members();
+        List<Member> members = membership.members();
         sink.put("members.clients", countAlive(members, "node"), "datacenter", datacenter);
         sink.put("members.servers", countAlive(members, "consul"), "datacenter", datacenter);
         if (server != null) {
-            SortedMap<String, String> raft = server.consensus().stats();
-            putIndex(sink, "raft.applied_index", raft.get("applied_index"));
-            putIndex(sink, "raft.last_index", raft.get("last_log_index"));
-            sink.put("server.isLeader", server.consensus().isReadyLeader() ? 1 : 0);
+            readRaft(server.consensus(), sink);
         }
     }
 
-    private static void putIndex(Sink sink, String name, @Nullable String index) {
-        if (index != null) {
-            sink.put(name, Double.parseDouble(index));
+    private static void readRaft(Consensus consensus, Sink sink) {
+        Map<String, String> stats = consensus.stats();
+        String applied = stats.get("applied_index");
+        String last = stats.get("last_log_index");
+        // Both indexes are missing until Raft has started.
+        if (applied != null && last != null) {
+            sink.put("raft.applied_index", Double.parseDouble(applied));
+            sink.put("raft.last_index", Double.parseDouble(last));
         }
+        sink.put("server.isLeader", consensus.isReadyLeader() ? 1 : 0);
     }
 
-    private static long countAlive(Iterable<Member> members, String role) {
-        long count = 0;
-        for (Member member : members) {
-            if (member.status() == Member.ALIVE && role.equals(member.tags().get("role"))) {
-                count++;
-            }
-        }
-        return count;
+    private static double countAlive(List<Member> members, String role) {
+        return (double) members.stream()
+                .filter(member -> member.status() == Member.ALIVE
+                        && role.equals(member.tags().get("role")))
+                .count();
     }
 }
