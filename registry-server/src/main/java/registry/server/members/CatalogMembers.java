@@ -50,6 +50,12 @@ public final class CatalogMembers {
     public static final Duration CONFIRMATION_DELAY = Duration.ofSeconds(3);
 
     private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(1);
+    private static final String EXTERNAL_NODE_ADVICE = "an external node (a catalog node without an agent) already "
+            + "has this member's name or ID; deregister that node, or give the agent a token with node:write "
+            + "permission for that node";
+    private static final String OTHER_ADDRESS_ADVICE = "the catalog already has a node with this name at a different "
+            + "address, and the agent has not registered the new address. If two hosts use the same name, give each a "
+            + "unique node_name";
     private static final Logger log = LoggerFactory.getLogger(CatalogMembers.class);
 
     private final MembershipView gossip;
@@ -63,6 +69,27 @@ public final class CatalogMembers {
 
     /** The {@link Clock#nanos} at which each member began to conflict with the catalog, by member name. */
     private Map<String, Long> conflictSince = Map.of();
+
+    private boolean needsRecheck;
+
+    /** What {@link #refresh} does with a member. */
+    private sealed interface Verdict {}
+
+    private record Report(Peer member) implements Verdict {}
+
+    private record Ignore() implements Verdict {}
+
+    private record Reject(String reason) implements Verdict {}
+
+    /** A rejection that ends when another node fails in the catalog, which does not wake the reconciler. */
+    private record Postpone(String reason) implements Verdict {}
+
+    /**
+     * A member that is reported as {@code confirmed} once the conflict has lasted for {@code delay}. Until then it is
+     * reported as {@code STARTING}, which the reconciler ignores.
+     */
+    private record Conflict(
+            Duration delay, State confirmed, @Nullable String reason) implements Verdict {}
 
     public CatalogMembers(
             MembershipView gossip,
@@ -86,7 +113,7 @@ public final class CatalogMembers {
      * while any member's gossip state conflicts with the catalog.
      */
     public Duration limitDelay(Duration delay) {
-        return conflictSince.isEmpty() || delay.compareTo(RECHECK_INTERVAL) < 0 ? delay : RECHECK_INTERVAL;
+        return needsRecheck && delay.compareTo(RECHECK_INTERVAL) > 0 ? RECHECK_INTERVAL : delay;
     }
 
     /** Returns the members to reconcile. Also updates the conflicts, and logs the members that it leaves out. */
@@ -98,52 +125,70 @@ public final class CatalogMembers {
         boolean seesOtherCluster = cluster.foreign(members).stream().anyMatch(Peer::server);
         Map<String, Long> conflicts = new HashMap<>();
         List<Peer> view = new ArrayList<>();
+        boolean hasPostponed = false;
         for (Peer member : members) {
-            Node node = CatalogTable.node(catalog, member.name());
-            Node idHolder = idHolder(catalog, members, self, member.id(), member.name(), member.address());
-            boolean isAlive = member.state() == State.ALIVE;
-            State departed = isProtected(catalog, member.name()) ? State.FAILED : State.LEFT;
-            if (isAlive && acl.enabled() && claimsExternalNode(catalog, node, member)) {
-                warn(
-                        member,
-                        "an external node (a catalog node without an agent) already has this "
-                                + "member's name or ID; deregister that node, or give the agent "
-                                + "a token with node:write permission for that node");
-            } else if (!isAlive) {
-                if (!isExternal(catalog, node, member)) {
-                    view.add(member.state() == State.LEFT ? withState(member, departed) : member);
+            switch (classify(member, members, catalog, seesOtherCluster)) {
+                case Report(Peer reported) -> view.add(reported);
+                case Ignore() -> {}
+                case Reject(String reason) -> warn(member, reason);
+                case Postpone(String reason) -> {
+                    hasPostponed = true;
+                    warn(member, reason);
                 }
-            } else if (node != null && contradictsProtectedNode(catalog, node, member)) {
-                Peer reported = trackConflict(CONFIRMATION_DELAY, member, State.FAILED, conflicts);
-                view.add(reported);
-                if (reported.state() == State.FAILED) {
-                    warn(
-                            member,
-                            isNewInstallation(catalog, node, member)
-                                    ? AgentNodeEndpoint.readmissionAdvice(node.node())
-                                    : "the catalog already has a node with this name at a different address, and "
-                                            + "the agent has not registered the new address. If two hosts use the same "
-                                            + "name, give each a unique node_name");
+                case Conflict(Duration delay, State confirmed, String reason) -> {
+                    long now = clock.nanos();
+                    long since = conflictSince.getOrDefault(member.name(), now);
+                    conflicts.put(member.name(), since);
+                    boolean isConfirmed = now - since >= delay.toNanos();
+                    view.add(withState(member, isConfirmed ? confirmed : State.STARTING));
+                    if (isConfirmed && reason != null) {
+                        warn(member, reason);
+                    }
                 }
-            } else if (cluster.isForeign(member)) {
-                if (node != null && !isExternal(catalog, node, member)) {
-                    Duration delay = member.server() || isNewInstallation(catalog, node, member)
-                            ? CONFIRMATION_DELAY
-                            : timeouts.otherClusterTimeout();
-                    view.add(trackConflict(delay, member, departed, conflicts));
-                }
-            } else if (idHolder != null) {
-                // The holder's failure in the catalog does not wake the reconciler, so request another run.
-                conflicts.put(member.name(), clock.nanos());
-                warn(member, idConflictAdvice(idHolder));
-            } else if (seesOtherCluster && member.clusterId().isEmpty()) {
-                view.add(withState(member, State.STARTING));
-            } else {
-                view.add(member);
             }
         }
         conflictSince = conflicts;
+        needsRecheck = hasPostponed || !conflicts.isEmpty();
         return view;
+    }
+
+    private Verdict classify(Peer member, List<Peer> members, StateView catalog, boolean seesOtherCluster) {
+        Node node = CatalogTable.node(catalog, member.name());
+        if (member.state() != State.ALIVE) {
+            if (isExternal(catalog, node, member)) {
+                return new Ignore();
+            }
+            return new Report(
+                    member.state() == State.LEFT ? withState(member, departedState(catalog, member)) : member);
+        }
+        if (acl.enabled() && claimsExternalNode(catalog, node, member)) {
+            return new Reject(EXTERNAL_NODE_ADVICE);
+        }
+        if (node != null && contradictsProtectedNode(catalog, node, member)) {
+            String reason = isNewInstallation(catalog, node, member)
+                    ? AgentNodeEndpoint.readmissionAdvice(node.node())
+                    : OTHER_ADDRESS_ADVICE;
+            return new Conflict(CONFIRMATION_DELAY, State.FAILED, reason);
+        }
+        if (cluster.isForeign(member)) {
+            if (node == null || isExternal(catalog, node, member)) {
+                return new Ignore();
+            }
+            Duration delay = member.server() || isNewInstallation(catalog, node, member)
+                    ? CONFIRMATION_DELAY
+                    : timeouts.otherClusterTimeout();
+            return new Conflict(delay, departedState(catalog, member), /* reason= */ null);
+        }
+        Node idHolder = idHolder(catalog, members, self, member.id(), member.name(), member.address());
+        if (idHolder != null) {
+            return new Postpone(idConflictAdvice(idHolder));
+        }
+        boolean mayBeForeign = seesOtherCluster && member.clusterId().isEmpty();
+        return new Report(mayBeForeign ? withState(member, State.STARTING) : member);
+    }
+
+    private State departedState(StateView catalog, Peer member) {
+        return isProtected(catalog, member.name()) ? State.FAILED : State.LEFT;
     }
 
     /**
@@ -248,18 +293,6 @@ public final class CatalogMembers {
 
     private static boolean hasAgent(StateView catalog, Node node) {
         return CatalogTable.hasSerfHealth(catalog, node.node()) || AclTables.boundTo(catalog, node.node()) != null;
-    }
-
-    /**
-     * Records that a member conflicts with the catalog, and returns a copy of the member with the state that the
-     * reconciler should see. The copy has the state {@code confirmed} once the conflict has lasted for {@code delay}.
-     * Until then it has the state {@code STARTING}, which the reconciler ignores.
-     */
-    private Peer trackConflict(Duration delay, Peer member, State confirmed, Map<String, Long> conflicts) {
-        long now = clock.nanos();
-        long since = conflictSince.getOrDefault(member.name(), now);
-        conflicts.put(member.name(), since);
-        return withState(member, now - since < delay.toNanos() ? State.STARTING : confirmed);
     }
 
     private void warn(Peer member, String reason) {
