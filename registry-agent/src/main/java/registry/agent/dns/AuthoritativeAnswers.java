@@ -210,30 +210,23 @@ record AuthoritativeAnswers(
         if (chosen.length == 0) {
             return nxDomain();
         }
-        var response = new ResponseBuilder();
         int type = lookup.type();
+        // A CNAME must be the only record of its name (RFC 2181, section 10.1), and a resolver that has cached it uses
+        // it for every type. It would therefore hide the IP addresses of either family.
+        if (type != Type.SRV && !hasAnyIp(chosen, lookup.name())) {
+            return answerAlias(
+                    lookup, draw(chosen, 0, shuffle).forName(lookup.name()).target(), ttl);
+        }
+        var response = new ResponseBuilder();
         int answerLimit = lookup.sizeLimit().maxAnswers();
         int addressLimit = type == Type.SRV ? 0 : config.dns().responseSize().addressLimit();
         int maxAnswers = Math.min(answerLimit, lookup.sizeLimit().maxFittingAnswers(type));
         // To detect duplicates, store a key for each record instead of the record itself.
         // Record.hashCode() is slow, because it encodes the record on every call.
         var seen = new HashSet<Object>();
-        var random = ThreadLocalRandom.current();
-        RecordTarget firstHost = null;
-        boolean hasIp = false;
         for (int i = 0; i < chosen.length; i++) {
-            // Shuffle lazily (Fisher-Yates), so that only as many instances are drawn as are needed.
-            int drawn = shuffle ? i + random.nextInt(chosen.length - i) : i;
-            DnsInstance instance = chosen[drawn].forName(lookup.name());
-            chosen[drawn] = chosen[i];
-            hasIp |= instance.target().ip() != null;
-            if (type != Type.SRV && instance.target().ip() == null) {
-                firstHost = firstHost == null ? instance.target() : firstHost;
-                continue;
-            }
-            Record record = type == Type.SRV
-                    ? srvRecord(lookup.name(), ttl, instance)
-                    : instance.target().record(lookup.name(), type, ttl);
+            DnsInstance instance = draw(chosen, i, shuffle).forName(lookup.name());
+            Record record = instanceRecord(lookup, instance, ttl);
             if (record == null || !seen.add(duplicateKey(type, instance))) {
                 continue;
             }
@@ -254,16 +247,42 @@ record AuthoritativeAnswers(
                 response.add(record, hostResolver.apply(instance.target(), lookup));
             }
         }
-        // A CNAME must be the only record of its name (RFC 2181, section 10.1), and a resolver that has cached it uses
-        // it for every type. It would therefore hide the IP addresses of either family.
-        if (!hasIp && firstHost != null) {
-            response.add(Objects.requireNonNull(firstHost.record(lookup.name(), type, ttl)));
-            hostResolver.apply(firstHost, lookup).forEach(response::add);
-        }
         if (response.groups.isEmpty()) {
             response.authority.add(soa());
         }
         return response;
+    }
+
+    private ResponseBuilder answerAlias(Lookup lookup, RecordTarget host, long ttl) {
+        var response = new ResponseBuilder();
+        response.add(Objects.requireNonNull(host.record(lookup.name(), lookup.type(), ttl)));
+        hostResolver.apply(host, lookup).forEach(response::add);
+        return response;
+    }
+
+    private static boolean hasAnyIp(DnsInstance[] instances, Name name) {
+        for (DnsInstance instance : instances) {
+            if (instance.forName(name).target().ip() != null) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Does one step of a Fisher-Yates shuffle, so that only as many instances are drawn as are needed. */
+    private static DnsInstance draw(DnsInstance[] instances, int position, boolean shuffle) {
+        int drawn = shuffle ? ThreadLocalRandom.current().nextInt(position, instances.length) : position;
+        DnsInstance instance = instances[drawn];
+        instances[drawn] = instances[position];
+        return instance;
+    }
+
+    /** Returns an instance's SRV or address record, or null if it has no address of the requested family. */
+    private static @Nullable Record instanceRecord(Lookup lookup, DnsInstance instance, long ttl) {
+        if (lookup.type() == Type.SRV) {
+            return srvRecord(lookup.name(), ttl, instance);
+        }
+        return instance.target().ip() == null ? null : instance.target().record(lookup.name(), lookup.type(), ttl);
     }
 
     /** Returns a key that is equal for instances that produce the same answer record. */
