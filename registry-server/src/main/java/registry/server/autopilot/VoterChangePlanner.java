@@ -66,65 +66,75 @@ public record VoterChangePlanner(
      * @param belongsToNode tests whether a Raft ID belonged to the node with a given name
      */
     public List<MemberChange> next(Collection<Candidate> candidates, BiPredicate<String, String> belongsToNode) {
-
         Set<String> alive = new HashSet<>();
         Set<String> leaving = new HashSet<>();
         for (Candidate candidate : candidates) {
-            String raftId = candidate.raftId();
-            State state = candidate.state();
-            if (leavers.contains(raftId)
-                    || (state != State.ALIVE && state != State.FAILED && !aliveVoters.contains(raftId))) {
-                // The server has notified the leader that it is leaving, or gossip reports that it is leaving or has
-                // left. The gossip report is ignored if the server is a voter that still responds to the leader.
-                leaving.add(raftId);
-            } else if (state == State.ALIVE) {
-                alive.add(raftId);
+            if (isLeaving(candidate)) {
+                leaving.add(candidate.raftId());
+            } else if (candidate.state() == State.ALIVE) {
+                alive.add(candidate.raftId());
             }
         }
+        List<String> dead = deadVoters(alive);
+        Optional<MemberChange> removal = nextRemoval(alive, leaving, dead);
+        if (removal.isPresent()) {
+            return List.of(removal.get());
+        }
+        return candidates.stream()
+                .filter(candidate -> alive.contains(candidate.raftId()))
+                .map(candidate -> admission(candidate, alive, dead, belongsToNode))
+                .filter(changes -> !changes.isEmpty())
+                .findFirst()
+                .orElse(List.of());
+    }
+
+    /** A voter that still responds to the leader is leaving only if it says so itself, whatever gossip reports. */
+    private boolean isLeaving(Candidate candidate) {
+        boolean isLeavingInGossip = candidate.state() != State.ALIVE && candidate.state() != State.FAILED;
+        return leavers.contains(candidate.raftId()) || (isLeavingInGossip && !aliveVoters.contains(candidate.raftId()));
+    }
+
+    /** Applies rules 1 to 3. */
+    private Optional<MemberChange> nextRemoval(Set<String> alive, Set<String> leaving, List<String> dead) {
         for (String learner : learners) {
             if (!alive.contains(learner)) {
-                return List.of(new MemberChange.RemoveLearner(learner));
+                return Optional.of(new MemberChange.RemoveLearner(learner));
             }
         }
         for (String voter : voters) {
             if (leaving.contains(voter) && !voter.equals(self) && hasQuorumWithout(voter)) {
-                return List.of(new MemberChange.RemoveVoter(voter));
+                return Optional.of(new MemberChange.RemoveVoter(voter));
             }
         }
-        List<String> dead = deadVoters(alive);
-        for (String voter : dead) {
-            if (voters.size() > Math.max(MIN_VOTERS, autopilot.minQuorum()) && hasQuorumWithout(voter)) {
-                return List.of(new MemberChange.RemoveVoter(voter));
-            }
+        if (voters.size() <= Math.max(MIN_VOTERS, autopilot.minQuorum())) {
+            return Optional.empty();
         }
-        for (Candidate candidate : candidates) {
-            String raftId = candidate.raftId();
-            if (!alive.contains(raftId)) {
-                continue;
-            }
-            boolean isVoter = voters.contains(raftId);
-            if (!isVoter && !learners.contains(raftId)) {
-                return List.of(new MemberChange.AddLearner(raftId));
-            }
-            if (!isVoter && !ready.containsKey(raftId)) {
-                continue;
-            }
-            Optional<String> previousId = findPreviousRaftId(candidate, alive, belongsToNode);
-            if (previousId.isPresent()) {
-                if (!aliveVoters.contains(previousId.get()) && hasQuorumWithout(previousId.get())) {
-                    var remove = new MemberChange.RemoveVoter(previousId.get());
-                    return isVoter ? List.of(remove) : List.of(remove, new MemberChange.AddVoter(raftId));
-                }
-                // The candidate's disk was wiped, but its previous Raft ID cannot be removed yet. This can happen after
-                // an election, because a new leader initially considers all voters alive. Delay the promotion.
-                // Otherwise, the previous ID would remain as a dead voter and increase the quorum size.
-                continue;
-            }
-            if (!isVoter && isStable(raftId) && !hasRecentlyUnresponsiveVoter()) {
-                return promote(raftId, dead);
-            }
+        return dead.stream().filter(this::hasQuorumWithout).findFirst().map(MemberChange.RemoveVoter::new);
+    }
+
+    /** Applies rules 4 to 6 to a live server. */
+    private List<MemberChange> admission(
+            Candidate candidate, Set<String> alive, List<String> dead, BiPredicate<String, String> belongsToNode) {
+        String raftId = candidate.raftId();
+        boolean isVoter = voters.contains(raftId);
+        if (!isVoter && !learners.contains(raftId)) {
+            return List.of(new MemberChange.AddLearner(raftId));
         }
-        return List.of();
+        if (!isVoter && !ready.containsKey(raftId)) {
+            return List.of();
+        }
+        Optional<String> previousId = findPreviousRaftId(candidate, alive, belongsToNode);
+        if (previousId.isEmpty()) {
+            return !isVoter && isStable(raftId) && !hasRecentlyUnresponsiveVoter() ? promote(raftId, dead) : List.of();
+        }
+        if (aliveVoters.contains(previousId.get()) || !hasQuorumWithout(previousId.get())) {
+            // The candidate's disk was wiped, but its previous Raft ID cannot be removed yet. This can happen after
+            // an election, because a new leader initially considers all voters alive. Delay the promotion.
+            // Otherwise, the previous ID would remain as a dead voter and increase the quorum size.
+            return List.of();
+        }
+        var remove = new MemberChange.RemoveVoter(previousId.get());
+        return isVoter ? List.of(remove) : List.of(remove, new MemberChange.AddVoter(raftId));
     }
 
     /**
