@@ -146,20 +146,16 @@ public enum AclKind {
      */
     private void mergeExisting(Flags flags, JsonNode existing, ObjectNode body) {
         LIST_FLAGS.values().forEach(list -> rejectReplacingWithAppending(flags, list));
-        boolean merges = this != TOKEN && !flags.isOn("no-merge");
+        if (this != TOKEN && flags.isOn("no-merge")) {
+            return;
+        }
         existing.properties().forEach(field -> {
             ListFlags list = LIST_FLAGS.get(field.getKey());
-            if (list == null) {
-                return;
-            }
-            boolean kept = this == TOKEN
-                    ? flags.isOn(list.merge()) || list.entries().stream().noneMatch(flags::isGiven)
-                    : merges;
-            if (kept) {
+            if (list != null && keepsList(flags, list)) {
                 keepEntries(field.getValue(), body.withArray(field.getKey()));
             }
         });
-        if ((merges || this == TOKEN) && !TemplatedPolicies.replacesExisting(flags)) {
+        if (!TemplatedPolicies.replacesExisting(flags)) {
             for (JsonNode policy : existing.path("TemplatedPolicies")) {
                 ArrayNode all = body.withArray("TemplatedPolicies");
                 if (!List.of(decode(all, TemplatedPolicy[].class)).contains(decode(policy, TemplatedPolicy.class))) {
@@ -168,13 +164,19 @@ public enum AclKind {
             }
         }
         for (String field : List.of("Description", "Rules", "Datacenters")) {
-            if ((merges || this == TOKEN) && !body.has(field) && existing.has(field)) {
+            if (!body.has(field) && existing.has(field)) {
                 body.set(field, existing.get(field));
             }
         }
         if (this == TOKEN) {
             body.put("Local", decode(existing, AclToken.class).local());
         }
+    }
+
+    private boolean keepsList(Flags flags, ListFlags list) {
+        return this != TOKEN
+                || flags.isOn(list.merge())
+                || list.entries().stream().noneMatch(flags::isGiven);
     }
 
     private static void rejectReplacingWithAppending(Flags flags, ListFlags list) {
