@@ -8,7 +8,6 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import registry.haproxy.config.ControllerConfig.Subset;
 
 /**
@@ -64,27 +63,39 @@ public final class ServerWeights {
                 .filter(instance -> instance.takesRequests() && percentages[instance.subset()] > 0)
                 .map(state)
                 .collect(Collectors.toSet());
-        // A subset with 0 percent enters service when all other instances have failed, and stays
-        // until one of them is up.
-        boolean isExpected = others.contains(Health.ABSENT) || others.contains(Health.PENDING);
         List<DesiredServer> served = new ArrayList<>();
         List<DesiredServer> withheld = new ArrayList<>();
         for (DesiredServer instance : instances) {
-            if (percentages[instance.subset()] > 0
-                    || (!others.contains(Health.UP) && (!isExpected || state.apply(instance) != Health.ABSENT))) {
+            if (percentages[instance.subset()] > 0 || servesAsFallback(state.apply(instance), others)) {
                 served.add(instance);
             } else if (instance.takesRequests()) {
                 withheld.add(instance.withWeight(1));
             }
         }
-        Predicate<DesiredServer> isAvailable = Stream.<Predicate<DesiredServer>>of(
-                        instance -> state.apply(instance) == Health.UP,
-                        instance -> state.apply(instance) != Health.FAILED)
-                .map(condition -> condition.and(DesiredServer::takesRequests))
-                .filter(condition -> served.stream().anyMatch(condition))
-                .findFirst()
-                .orElse(DesiredServer::takesRequests);
-        return new Result(split(served, percentages, isAvailable), withheld);
+        return new Result(split(served, percentages, availability(served, state)), withheld);
+    }
+
+    /**
+     * Returns whether an instance of a subset with 0 percent is in service. It enters service when all other instances
+     * have failed, and stays until one of them is up.
+     */
+    private static boolean servesAsFallback(Health own, Set<Health> others) {
+        if (others.contains(Health.UP)) {
+            return false;
+        }
+        boolean haveAllFailed = !others.contains(Health.ABSENT) && !others.contains(Health.PENDING);
+        return haveAllFailed || own != Health.ABSENT;
+    }
+
+    /** Selects the instances that share the traffic: those that are up, else those that have not failed, else all. */
+    private static Predicate<DesiredServer> availability(
+            List<DesiredServer> served, Function<DesiredServer, Health> state) {
+        Predicate<DesiredServer> isUp = each -> each.takesRequests() && state.apply(each) == Health.UP;
+        if (served.stream().anyMatch(isUp)) {
+            return isUp;
+        }
+        Predicate<DesiredServer> mayComeUp = each -> each.takesRequests() && state.apply(each) != Health.FAILED;
+        return served.stream().anyMatch(mayComeUp) ? mayComeUp : DesiredServer::takesRequests;
     }
 
     /**
