@@ -154,29 +154,10 @@ final class HealthEvaluator {
             if (balancer.status() != LoadBalancer.Status.STOPPED) {
                 balancer.certificateProblem(observed.now()).ifPresent(problems::add);
             }
-            if (balancer.status() == LoadBalancer.Status.REPORTING && balancer.isServing()) {
-                balancer.findProblems(this::isExplained, observed.now())
-                        .forEach(each -> problems.add(withInstanceRisks(each, balancer)));
-                balancer.failoverProblem(this::isFailoverReported).ifPresent(problems::add);
-                balancer.failedOver()
-                        .forEach(backend -> nodesCausingFailover(backend)
-                                .forEach(node -> getOrAddImpact(node, impacts).addFailover(balancer, backend)));
-            }
-            if (balancer.isServing()) {
-                continue;
-            }
-            Problem problem = outageOf(balancer);
-            boolean isNodeGone = checks.isUnreachable(balancer.node()) || history.removalOf(balancer.node()) != null;
-            if (isNodeGone && balancer.status() != LoadBalancer.Status.REPORTING) {
-                NodeImpact impact = getOrAddImpact(balancer.node(), impacts);
-                impact.haproxy.add(problem);
-                impact.symptoms.addAll(problem.symptoms());
-                problem.services().stream()
-                        .map(name -> services.get(Keys.fold(name)))
-                        .filter(Objects::nonNull)
-                        .forEach(service -> impact.add(service.health()));
-            } else {
-                problems.add(problem);
+            if (!balancer.isServing()) {
+                addOutage(balancer, problems, impacts);
+            } else if (balancer.status() == LoadBalancer.Status.REPORTING) {
+                addReportedProblems(balancer, problems, impacts);
             }
         }
         state.table(CatalogTable.NODES).rows().values().forEach(node -> getOrAddImpact(node.node(), impacts));
@@ -192,6 +173,37 @@ final class HealthEvaluator {
         impacts.values()
                 .forEach(impact -> nodeProblem(impact, hasServersProblem).ifPresent(problems::add));
         services.values().forEach(service -> ownProblem(service).ifPresent(problems::add));
+        return summarize(problems, rejections);
+    }
+
+    /** Adds the outage of a load balancer to its node's impact if the node is gone, and otherwise to the problems. */
+    private void addOutage(LoadBalancer balancer, List<Problem> problems, Map<String, NodeImpact> impacts) {
+        Problem problem = outageOf(balancer);
+        boolean isNodeGone = checks.isUnreachable(balancer.node()) || history.removalOf(balancer.node()) != null;
+        if (!isNodeGone || balancer.status() == LoadBalancer.Status.REPORTING) {
+            problems.add(problem);
+            return;
+        }
+        NodeImpact impact = getOrAddImpact(balancer.node(), impacts);
+        impact.haproxy.add(problem);
+        impact.symptoms.addAll(problem.symptoms());
+        problem.services().stream()
+                .map(name -> services.get(Keys.fold(name)))
+                .filter(Objects::nonNull)
+                .forEach(service -> impact.add(service.health()));
+    }
+
+    private void addReportedProblems(LoadBalancer balancer, List<Problem> problems, Map<String, NodeImpact> impacts) {
+        balancer.findProblems(this::isExplained, observed.now())
+                .forEach(each -> problems.add(withInstanceRisks(each, balancer)));
+        balancer.failoverProblem(this::isFailoverReported).ifPresent(problems::add);
+        balancer.failedOver()
+                .forEach(backend -> nodesCausingFailover(backend)
+                        .forEach(node -> getOrAddImpact(node, impacts).addFailover(balancer, backend)));
+    }
+
+    /** Adjusts and sorts the problems in place, and returns the summary that lists them. */
+    private HealthSummary summarize(List<Problem> problems, RejectedRegistrations rejections) {
         problems.replaceAll(this::withoutPlannedRisks);
         var unreachable = new UnreachableNodes(problems);
         problems.replaceAll(unreachable::backdate);
