@@ -187,6 +187,49 @@ final class UiIdentityIT {
     }
 
     @Test
+    void tabWithInvalidTokenOnlyRetriesItEvery30Seconds() throws Exception {
+        JsonNode token = createToken("revoked", "key \"revoked\" { policy = \"write\" }");
+        switchTo(browser, token);
+        try (Browser tab = browser.newTab()) {
+            // The page's clock stands still, and its poll loops run a hundred times faster while the test counts.
+            tab.runBeforeEachPage("""
+                    const [realFetch, realSetTimeout] = [fetch, setTimeout];
+                    Object.assign(window, {now: Date.now(), sent: [], isFast: false, polls: 0});
+                    Date.now = () => now;
+                    window.fetch = (url, init) => (sent.push(url.pathname), realFetch(url, init));
+                    window.setTimeout = (task, delay) => delay <= 5000 && isFast
+                        ? realSetTimeout(() => (polls += delay === 5000, task()), delay / 100)
+                        : realSetTimeout(task, delay);
+                    """);
+            tab.open(proxy.uiUrl() + "#/key/revoked");
+            tab.fill("textarea", "my draft");
+            // A tab whose token only lacks a permission stays up to date.
+            browser.click("header a", "ACLs");
+            browser.awaitText(".notice", "Permission denied");
+            agent.put("/v1/acl/token/" + token.path("AccessorID").asString(), """
+                    {"Description": "renamed", "Policies": [{"Name": "revoked"}]}
+                    """);
+            browser.awaitText(".identity", "renamed");
+
+            agent.send("DELETE", "/v1/acl/token/" + token.path("AccessorID").asString(), "");
+            tab.awaitText(".sign-in", "Your token has expired or was deleted");
+            tab.value("isFast = true; sent = []; now += 29_000");
+            tab.value("document.dispatchEvent(new Event('visibilitychange'))");
+            tab.awaitTrue("polls > 20");
+            assertThat(tab.value("sent")).isEmpty();
+            tab.value("polls = 0; now += 1_000");
+            tab.awaitTrue("polls > 20");
+            assertThat(tab.value("sent")).map(JsonNode::asString).containsExactly("/v1/acl/token/self");
+
+            agent.putJson("/v1/acl/token", """
+                    {"SecretID": %s, "Policies": [{"Name": "revoked"}]}
+                    """.formatted(token.path("SecretID")));
+            tab.awaitTrue("(now += 30_000, document.querySelector('textarea')?.value === 'my draft')");
+            tab.assertNoErrors();
+        }
+    }
+
+    @Test
     void signOutRemovesSecretsAndDraftsFromAllTabs() throws Exception {
         try (Browser creator = newTab("#/acls/tokens/create");
                 Browser editor = newTab("#/acls/policies/create")) {

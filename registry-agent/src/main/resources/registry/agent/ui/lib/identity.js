@@ -2,10 +2,8 @@
 import {getJson} from './api.js';
 import {config} from './config.js';
 import {discardDraft} from './draft.js';
-import {healthSummary, query, reset} from './store.js';
+import {healthSummary, query, reset, TOKEN_SELF} from './store.js';
 import {connectTabs, removeTokenFromAllTabs, setTokenInAllTabs, storedToken} from './token.js';
-
-const TOKEN_SELF = '/v1/acl/token/self?stale';
 
 /** The HTTP status that every ACL endpoint returns while ACLs are disabled. */
 const ACLS_DISABLED = 401;
@@ -24,9 +22,6 @@ export function areAclsEnabled() {
     const {data, error} = query(TOKEN_SELF);
     return Boolean(data) || error?.status === 403;
 }
-
-/** Returns whether the signed-in token has expired or does not exist in this datacenter. */
-export const isTokenInvalid = () => isSignedIn() && query(TOKEN_SELF).error?.status === 403;
 
 /** Returns whether ACLs hide part of the cluster's health from a user who is signed out. */
 export const needsSignIn = () => !isSignedIn() && healthSummary()?.Complete === false;

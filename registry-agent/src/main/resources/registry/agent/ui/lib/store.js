@@ -9,10 +9,14 @@
 //
 // Paths that those indexes do not cover are polled. The health summary has its own loop, because it
 // must report a lost quorum while other requests still wait for a leader. A hidden or paused tab
-// sends no requests.
-import {getJson, inBackground, request, withParameter} from './api.js';
+// sends no requests. A tab with an invalid token only checks whether it has become valid.
+import {inBackground, request, withParameter} from './api.js';
+import {storedToken} from './token.js';
+
+export const TOKEN_SELF = '/v1/acl/token/self?stale';
 
 const POLL_INTERVAL_MILLIS = 5_000;
+const INVALID_TOKEN_RETRY_DELAY_MILLIS = 30_000;
 const AGENT_UNREACHABLE = 'The agent that serves this page is not responding';
 
 /**
@@ -38,6 +42,7 @@ let indexes = {};
 let summary;
 let leaderSeenAt = 0;
 let pollsRestartedAt = 0;
+let tokenCheckedAt = 0;
 let paused = false;
 let pausedAt = 0;
 let resetCount = 0;
@@ -68,6 +73,9 @@ export const keysIndex = () => indexes.Keys;
 
 /** Returns a number that changes whenever the token does. */
 export const tokenGeneration = () => resetCount;
+
+/** Returns whether the signed-in token has expired or does not exist in this datacenter. */
+export const isTokenInvalid = () => query(TOKEN_SELF).error?.status === 403 && storedToken() !== '';
 
 export const isPaused = () => paused;
 
@@ -253,13 +261,20 @@ async function watch(signal) {
     }
 }
 
+/** Sends a background request. While the token is invalid, repeats that error without a request. */
+const get = (path, signal) => isTokenInvalid()
+    ? Promise.reject(query(TOKEN_SELF).error)
+    : request('GET', path, inBackground(signal));
+
+const getJson = async (path, signal) => JSON.parse((await get(path, signal)).text);
+
 /** Fetches the indexes with a two-second blocking query. Returns an empty object on failure. */
 function fetchIndexes(minIndex, signal) {
     // Allow stale reads. While the cluster has a leader, max_stale rules out a response from a
     // server that has lost contact with the leader.
     const consistency = hasNoLeader() ? 'stale' : 'stale&max_stale=5s';
     const path = `/v1/internal/ui/indexes?${consistency}&wait=2s&index=${minIndex}`;
-    return getJson(path, inBackground(signal)).catch(() => ({}));
+    return getJson(path, signal).catch(() => ({}));
 }
 
 const messageOf = error => error.status ? error.message : AGENT_UNREACHABLE;
@@ -272,8 +287,13 @@ async function pollSummary(signal) {
 }
 
 async function fetchSummary(signal) {
-    const next = await getJson('/v1/health/summary', inBackground(signal))
-        .catch(summaryOfError);
+    const next = await getJson('/v1/health/summary', signal).catch(async error => {
+        if (error.message === 'ACL not found' && storedToken()) {
+            // Stop the other requests now, instead of after the next poll of the token.
+            await fetchResult(TOKEN_SELF, signal);
+        }
+        return summaryOfError(error);
+    });
     if (signal.aborted) {
         return;
     }
@@ -329,13 +349,26 @@ function summaryOfError(error) {
 const parse = (path, text) =>
     JSON.parse(path.startsWith('/v1/kv/') ? text.replace(/("Flags":\s*)(\d+)/g, '$1"$2"') : text);
 
+/** Returns whether a polled path keeps its result, because the token was recently found invalid. */
+const isPostponed = path => isTokenInvalid() && results.has(path)
+    && (path !== TOKEN_SELF || Date.now() - tokenCheckedAt < INVALID_TOKEN_RETRY_DELAY_MILLIS);
+
 async function fetchResult(path, signal) {
+    const isPolled = polledPaths.includes(path);
+    if (isPolled && isPostponed(path)) {
+        return;
+    }
+    if (path === TOKEN_SELF) {
+        tokenCheckedAt = Date.now();
+    }
     const index = indexOf(path);
     // Without a leader, every server can still return its last known state.
     const target = hasNoLeader() ? withParameter(path, 'stale') : path;
     let result;
     try {
-        const {text, filtered} = await request('GET', target, inBackground(signal));
+        const {text, filtered} = await (isPolled
+            ? request('GET', target, inBackground(signal))
+            : get(target, signal));
         result = {data: parse(path, text), filtered, index};
     } catch (error) {
         result = error.status === 404

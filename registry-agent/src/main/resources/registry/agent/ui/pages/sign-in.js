@@ -8,14 +8,13 @@ import {
     areAclsDisabled,
     currentToken,
     isSignedIn,
-    isTokenInvalid,
     needsSignIn,
     signIn,
     switchToken,
     tokenName,
 } from '../lib/identity.js';
 import {currentRoute, navigate} from '../lib/router.js';
-import {refresh} from '../lib/store.js';
+import {isTokenInvalid, refresh} from '../lib/store.js';
 import {signInDatacenter} from '../lib/token.js';
 import {Grants} from '../components/acl-grants.js';
 import {DocsLink} from '../components/docs.js';
