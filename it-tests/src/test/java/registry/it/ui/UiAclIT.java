@@ -196,11 +196,91 @@ final class UiAclIT {
         agent.putJson("/v1/acl/token", """
                 {"Description": "Ann", "Roles": [{"Name": "ops"}], "ServiceIdentities": [{"ServiceName": "web"}], "ExpirationTTL": "8h30m"}
                 """);
-        open(MANAGEMENT_TOKEN, "#/acls/tokens?q=Ann+full+access");
+        open(MANAGEMENT_TOKEN, "#/acls/tokens?q=Ann+management");
 
         browser.awaitTexts(
-                "[aria-label=Tokens] .wide-cell", "Full access Role ops (global-management) Service identity web");
+                "[aria-label=Tokens] .wide-cell", "Management Role ops (global-management) Service identity web");
         assertThat(browser.texts("[data-label=Expires]").getFirst()).endsWith("In 8 h");
+    }
+
+    @Test
+    void deletionNamesTheUsersAndTheEndOfDenyRules() throws Exception {
+        String policy = create("policy", """
+                {"Name": "no-secrets", "Rules": "key_prefix \\"secret/\\" { policy = \\"deny\\" }"}
+                """);
+        open(MANAGEMENT_TOKEN, "#/acls/policies/" + policy);
+        browser.click("button", "Delete policy");
+        browser.awaitText("dialog", "No token or role uses it.");
+
+        String role = create("role", "{\"Name\": \"interns\", \"Policies\": [{\"Name\": \"no-secrets\"}]}");
+        create("token", "{\"Description\": \"Bob\", \"Policies\": [{\"Name\": \"no-secrets\"}]}");
+        browser.awaitText("dialog", "It is used by 1 token (Bob) and 1 role (interns).");
+        create("token", "{\"Description\": \"Eve\", \"Roles\": [{\"Name\": \"interns\"}]}");
+        browser.awaitTrue("/2 tokens \\((Bob, Eve|Eve, Bob)\\)/.test(document.querySelector('dialog').innerText)");
+        browser.awaitText("dialog", "Any deny rules in it end too, which can give them more access.");
+
+        open(MANAGEMENT_TOKEN, "#/acls/roles/" + role);
+        browser.click("button", "Delete role");
+        browser.awaitText("dialog", "It is used by 1 token (Eve).");
+        browser.awaitText("dialog", "Any deny rules in its policies end for them too");
+    }
+
+    @Test
+    void onlyAnonymousTokenSaysThatItAppliesToEveryRequest() {
+        open(MANAGEMENT_TOKEN, "#/acls/tokens");
+        browser.click("tr a", "Initial Management Token");
+        browser.awaitText(".properties", "Management");
+        browser.awaitTexts(".notice");
+
+        open(MANAGEMENT_TOKEN, "#/acls/tokens/00000000-0000-0000-0000-000000000002");
+        browser.awaitText(".notice", "applies to every request without a token");
+        browser.click(".option", "global-management");
+        browser.awaitText("form .notice", "changes the permissions of every request without a token");
+        browser.click(".option", "global-management");
+        browser.awaitTexts("form .notice");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"token, policy, true", "token, role, true", "token, role, false", "role, policy, false"})
+    void savesNothingWhileSelectedLinkIsDeleted(String kind, String linkKind, boolean isNew) throws Exception {
+        String link = create(linkKind, "{\"Name\": \"vanishing\"}");
+        String id = isNew ? "create" : create(kind, kind.equals("role") ? "{\"Name\": \"edited\"}" : "{}");
+        String list = "/v1/acl/" + kind + "s";
+        JsonNode before = agent.getJson(list);
+        open(MANAGEMENT_TOKEN, "#/acls/" + kind + "s/" + id);
+        browser.click(".option", "vanishing");
+
+        agent.send("DELETE", "/v1/acl/" + linkKind + "/" + link, "");
+        browser.awaitText(".option:has(:checked)", "Deleted.");
+        browser.click(".option", "reader");
+        browser.click("form .primary", "");
+        browser.awaitText("[role=alert]", "another client has deleted the " + linkKind + " vanishing");
+        assertThat(agent.getJson(list)).isEqualTo(before);
+
+        browser.click(".option", "vanishing");
+        browser.click("form .primary", "");
+        browser.awaitText(".properties", "Policy reader");
+        if (isNew) {
+            browser.click("button", "Done");
+            browser.awaitText("h1", "Access control");
+        } else {
+            browser.awaitTexts("form [role=status]", "Saved");
+        }
+    }
+
+    @Test
+    void emptyListsOfServicesMentionNodeRead() throws Exception {
+        create("policy", "{\"Name\": \"services\", \"Rules\": \"service_prefix \\\"\\\" { policy = \\\"read\\\" }\"}");
+        String secret = agent.putJson("/v1/acl/token", "{\"Policies\": [{\"Name\": \"services\"}]}")
+                .path("SecretID")
+                .asString();
+        for (String page : List.of("", "/payment", "/unknown", "/payment/n1/payment")) {
+            open(secret, "#/services" + page);
+            browser.awaitText(".empty", "requires service:read, and node:read on the nodes of its instances");
+        }
+
+        open(MANAGEMENT_TOKEN, "#/services/unknown");
+        browser.awaitText(".empty", "This service has no registered instances.");
     }
 
     @Test
@@ -389,6 +469,13 @@ final class UiAclIT {
         String query = "?load=" + ++pageLoads;
         browser.open("http://" + agent.http() + "/ui/" + query + fragment);
         browser.awaitTrue("location.search === '%s'".formatted(query));
+    }
+
+    /** Creates a token, policy or role, and returns the ID that its page has. */
+    private static String create(String kind, String json) throws Exception {
+        return agent.putJson("/v1/acl/" + kind, json)
+                .path(kind.equals("token") ? "AccessorID" : "ID")
+                .asString();
     }
 
     private static void reload() {

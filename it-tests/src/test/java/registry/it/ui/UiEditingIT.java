@@ -294,7 +294,7 @@ final class UiEditingIT {
         assertThat(browser.value("window.isSubmitted === true").asBoolean()).isFalse();
         browser.tabTo("button.primary");
         browser.press("Enter");
-        browser.awaitText(".properties", "Full access");
+        browser.awaitText(".properties", "Management");
         browser.awaitTexts("form [role=status]", "Saved");
     }
 
@@ -447,7 +447,7 @@ final class UiEditingIT {
     }
 
     @Test
-    void savesRoleAfterOneOfItsPoliciesWasDeleted() throws Exception {
+    void savesRoleOnlyAfterItsDeletedPolicyIsCleared() throws Exception {
         String deleted = createPolicy("deleted");
         createPolicy("kept");
         open("#/acls/roles/create");
@@ -457,6 +457,9 @@ final class UiEditingIT {
         browser.click("footer button", "Pause updates");
 
         agent.send("DELETE", "/v1/acl/policy/" + deleted, "");
+        browser.click("button", "Create role");
+        browser.awaitText("[role=alert]", "has deleted the policy deleted");
+        browser.click(".option", "Deleted.");
         browser.click("button", "Create role");
 
         await().untilAsserted(() -> assertThat(agent.getJson("/v1/acl/roles").findValuesAsString("Name"))

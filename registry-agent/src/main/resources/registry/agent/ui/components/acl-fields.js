@@ -60,7 +60,11 @@ export function PolicyFields({draft, stored, update, isBuiltIn}) {
     const readOnlyReason = isBuiltIn
         ? 'The rules of a built-in policy cannot be changed.'
         : whyNotEditable(rules);
-    const format = ['HCL or JSON', describeLineEndings(rules)].filter(Boolean).join(' · ');
+    const format = [
+        'HCL or JSON',
+        describeLineEndings(rules),
+        rules === '' && 'The gray text is only an example. A policy without rules has no effect.',
+    ].filter(Boolean).join(' · ');
     return html`
         <${NameField} draft=${draft} update=${update}/>
         <${DescriptionField} draft=${draft} update=${update}/>
@@ -97,7 +101,9 @@ const NewTokenFields = ({draft, update}) => html`
     <label class="option">
         <input type="checkbox" name="local" checked=${draft.Local === true}
             onInput=${event => update({Local: event.target.checked})}/>
-        <span>Local token <small>Valid only in ${config.datacenter}</small></span>
+        <span>
+            Local token <small>Valid only in ${config.datacenter}, even with ACL replication</small>
+        </span>
     </label>`;
 
 const GrantFields = ({draft, stored, update}) => html`
@@ -118,7 +124,8 @@ function LinkPicker({legend, kind, links = [], onChange}) {
     const [filter, setFilter] = useState('');
     // The initial links come first. Later ones do not, so that no row moves under the pointer.
     const [initialIds] = useState(() => new Set(links.map(link => link.ID)));
-    const options = query(kind.listPath).data.toSorted((one, other) =>
+    const deleted = links.filter(link => link.isDeleted);
+    const options = [...query(kind.listPath).data, ...deleted].sort((one, other) =>
         initialIds.has(other.ID) - initialIds.has(one.ID) || one.Name.localeCompare(other.Name));
     const isLinked = option => links.some(link => link.ID === option.ID);
     const toggle = ({ID, Name}) =>
@@ -129,6 +136,8 @@ function LinkPicker({legend, kind, links = [], onChange}) {
                 onChange=${() => toggle(option)}/>
             <span>
                 <${Name} text=${option.Name}/> <small><${Name} text=${option.Description}/></small>
+                ${option.isDeleted && html`
+                    <small class="colored critical">Deleted. Deselect it to continue.</small>`}
             </span>
         </label>`;
     const visible = options.filter(option =>

@@ -35,7 +35,7 @@ export function grantsOf(holder, roles = []) {
     return [...roleGrants, ...directGrants(holder)];
 }
 
-export const hasFullAccess = (holder, roles) => [holder, ...rolesOf(holder, roles)]
+export const isManagement = (holder, roles) => [holder, ...rolesOf(holder, roles)]
     .some(each => each.Policies?.some(policy => policy.ID === MANAGEMENT_POLICY_ID));
 
 /**
@@ -48,7 +48,7 @@ export function Grants({holder, roles = []}) {
         return html`<span class="muted">No policies, roles or identities</span>`;
     }
     return html`
-        ${hasFullAccess(holder, roles) && html`<span class="tag full-access">Full access</span> `}
+        ${isManagement(holder, roles) && html`<span class="tag full-access">Management</span> `}
         ${grants.map(([type, name]) => html`
             <span class="tag">${type} <b><${Name} text=${name}/></b></span>${' '}`)}`;
 }

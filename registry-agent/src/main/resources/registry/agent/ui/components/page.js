@@ -74,13 +74,37 @@ export function Pending({result: {error}}) {
     return error ? html`<${ErrorNotice} message=${error.message}/>` : html`<${Loading}/>`;
 }
 
+const ServicePermissions = () => areAclsEnabled() && html`
+    <p>
+        Viewing a service requires <code>service:read</code>, and <code>node:read</code> on the
+        nodes of its instances.
+    </p>`;
+
 /** Shown in place of an instance or node that is still loading or was not found. */
 export function NotFound({result, item}) {
     if (result.data === undefined) {
         return html`<${Pending} result=${result}/>`;
     }
     const alternative = areAclsEnabled() ? ', or you do not have permission to read it' : '';
-    return html`<${Empty}>This ${item} is not registered${alternative}.<//>`;
+    return html`
+        <${Empty}>
+            This ${item} is not registered${alternative}.
+            ${item === 'instance' && html`<${ServicePermissions}/>`}
+        <//>`;
+}
+
+const noneVisible = items =>
+    `No ${items} are visible${areAclsEnabled() ? ' with your permissions' : ''}.`;
+
+/** An empty list of services or instances, which ACLs also hide if they hide their nodes. */
+function NoServices({items, node, empty, isComplete}) {
+    const canReadNodes = usePermission('node', 'read', node);
+    if (isComplete && canReadNodes === undefined) {
+        return html`<${Loading}/>`;
+    }
+    return isComplete && canReadNodes
+        ? html`<${Empty}>${empty}<//>`
+        : html`<${Empty}>${noneVisible(items)}<${ServicePermissions}/><//>`;
 }
 
 /**
@@ -94,10 +118,11 @@ export function NotFound({result, item}) {
  * @param {string} props.items a plural noun, such as "sessions"
  * @param {string} props.resource the ACL resource that protects the items
  * @param {string} [props.name] the name or prefix of that resource
+ * @param {string} [props.node] the node to which a list of instances is limited
  * @param {*} props.empty the message for a list that is known to be empty
  * @param {function(object[]): *} props.children renders a list that is not empty
  */
-export function ListResult({result, items, resource, name, empty, children}) {
+export function ListResult({result, items, resource, name, node, empty, children}) {
     const canRead = usePermission(resource, 'read', name);
     if (result.data === undefined || (canRead === undefined && !result.data?.length)) {
         return html`<${Pending} result=${result}/>`;
@@ -107,11 +132,13 @@ export function ListResult({result, items, resource, name, empty, children}) {
     let content;
     if (result.data?.length > 0) {
         content = children(result.data);
+    } else if (resource === 'service') {
+        content = html`
+            <${NoServices} items=${items} node=${node} empty=${empty} isComplete=${isComplete}/>`;
     } else if (isComplete) {
         content = html`<${Empty}>${empty}<//>`;
     } else {
-        const reason = areAclsEnabled() ? ' with your permissions' : '';
-        content = html`<${Empty}>No ${items} are visible${reason}.<//>`;
+        content = html`<${Empty}>${noneVisible(items)}<//>`;
     }
     return html`${isRestricted && html`<${FilteredNotice} items=${items}/>`}${content}`;
 }

@@ -4,15 +4,15 @@ import {tokenName} from './identity.js';
 
 export const MANAGEMENT_POLICY_ID = '00000000-0000-0000-0000-000000000001';
 const READ_ONLY_POLICY_ID = '00000000-0000-0000-0000-000000000002';
-const ANONYMOUS_TOKEN_ID = '00000000-0000-0000-0000-000000000002';
+export const ANONYMOUS_TOKEN_ID = '00000000-0000-0000-0000-000000000002';
 
 /**
  * @typedef {object} AclKind
  * @property {string} singular the name in API paths, commands and messages
  * @property {string} plural the name in routes
  * @property {string} listPath
- * @property {function(object): string} idOf
- * @property {function(object): string} nameOf
+ * @property {(object: object) => string} idOf
+ * @property {(object: object) => string} nameOf
  * @property {string[]} builtInIds the objects that cannot be deleted
  */
 
@@ -78,14 +78,32 @@ const differs = (one, other, field) => canonical(one[field]) !== canonical(other
  * @property {string} [accessorId] the ID for a new token; see {@link createToken}
  */
 
-/** Removes an object's links to deleted policies and roles, and updates the names in the others. */
-export function withCurrentLinks(object, lists) {
-    const links = Object.entries(lists).filter(([field]) => object[field]).map(([field, all]) => [
-        field,
-        object[field].flatMap(link => all.find(each => each.ID === link.ID) ?? [])
-            .map(({ID, Name}) => ({ID, Name})),
-    ]);
+/**
+ * Updates the names in an object's links, and removes the links to deleted policies and roles. If
+ * the user has added such a link to `base`, it stays and gets the property `isDeleted`.
+ */
+function withCurrentLinks(object, lists, base = object) {
+    const update = (field, link) => {
+        const target = lists[field].find(each => each.ID === link.ID);
+        if (target) {
+            return {ID: target.ID, Name: target.Name};
+        }
+        return base[field]?.some(each => each.ID === link.ID) ? [] : {...link, isDeleted: true};
+    };
+    const links = Object.keys(lists).filter(field => object[field])
+        .map(field => [field, object[field].flatMap(link => update(field, link))]);
     return {...object, ...Object.fromEntries(links)};
+}
+
+/** Rejects a link to a deleted policy or role. Omitting it would also omit its deny rules. */
+function rejectDeletedLinks({Policies, Roles}) {
+    const deleted = [[POLICY, Policies], [ROLE, Roles]].flatMap(([kind, links]) => (links ?? [])
+        .filter(link => link.isDeleted)
+        .map(link => `the ${kind.singular} ${link.Name}`));
+    if (deleted.length > 0) {
+        throw new Error(`Not saved, because another client has deleted ${deleted.join(' and ')}. `
+            + 'Review your selection.');
+    }
 }
 
 /**
@@ -97,8 +115,8 @@ export function withCurrentLinks(object, lists) {
  *     in which it differs from the stored one, and those of them that another client has changed
  */
 export function mergeDraft(stored, draft, lists) {
-    const [current, base, edits] =
-        [stored, draft.base, draft.edits].map(object => withCurrentLinks(object, lists));
+    const [current, base] = [stored, draft.base].map(object => withCurrentLinks(object, lists));
+    const edits = withCurrentLinks(draft.edits, lists, draft.base);
     const edited = Object.keys(edits)
         .filter(field => differs(base, edits, field) && differs(current, edits, field));
     return {
@@ -118,7 +136,7 @@ async function fetchLinkLists() {
  * fields that this UI does not know. The API can only replace a whole object.
  *
  * @param {AclDraft} draft
- * @throws {Error} if another client has changed an edited field
+ * @throws {Error} if another client has changed an edited field, or deleted an added link's target
  */
 export async function saveDraft(kind, id, draft) {
     const lists = await fetchLinkLists();
@@ -126,6 +144,7 @@ export async function saveDraft(kind, id, draft) {
     if (conflicts.length > 0) {
         throw new Error(`Not saved, because another client has changed ${conflicts.join(', ')}.`);
     }
+    rejectDeletedLinks(merged);
     await putJson(aclPath(kind, id), merged);
 }
 
@@ -133,9 +152,11 @@ export async function saveDraft(kind, id, draft) {
  * Creates an object, and returns it as stored.
  *
  * @param {AclDraft} draft
+ * @throws {Error} if a selected policy or role was deleted
  */
 export async function createObject(kind, {edits, accessorId}) {
-    const object = withCurrentLinks(edits, await fetchLinkLists());
+    const object = withCurrentLinks(edits, await fetchLinkLists(), {});
+    rejectDeletedLinks(object);
     return kind === TOKEN ? createToken(object, accessorId) : putJson(aclPath(kind), object);
 }
 
@@ -154,7 +175,7 @@ const createToken = (token, AccessorID) => putJson(aclPath(TOKEN), {...token, Ac
 export const randomId = () => 'xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx'
     .replace(/x/g, () => (crypto.getRandomValues(new Uint8Array(1))[0] % 16).toString(16));
 
-/** Returns whether a token has permissions from an object, which may be the token itself. */
+/** Returns whether a token or role has permissions from an object, which may be that token. */
 export function grantsTo(token, kind, id, roles) {
     const hasLink = links => (links ?? []).some(link => link.ID === id);
     if (kind === POLICY) {

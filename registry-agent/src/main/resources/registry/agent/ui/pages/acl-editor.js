@@ -4,6 +4,7 @@ import {
     aclHref,
     aclKind,
     aclPath,
+    ANONYMOUS_TOKEN_ID,
     CREATE,
     createObject,
     grantsTo,
@@ -25,6 +26,7 @@ import {cancelNavigation, navigate, useSecretGuard} from '../lib/router.js';
 import {query, refresh} from '../lib/store.js';
 import {PolicyFields, RoleFields, TEMPLATES, TokenFields} from '../components/acl-fields.js';
 import {Grants} from '../components/acl-grants.js';
+import {Users} from '../components/acl-users.js';
 import {Action} from '../components/action.js';
 import {Conflict} from '../components/conflict.js';
 import {Copyable} from '../components/copy.js';
@@ -36,8 +38,10 @@ const FIELDS = new Map([[TOKEN, TokenFields], [POLICY, PolicyFields], [ROLE, Rol
 
 const DELETION_EFFECTS = new Map([
     [TOKEN, 'Requests with this token are denied immediately.'],
-    [POLICY, 'Tokens and roles that use this policy lose its permissions.'],
-    [ROLE, 'Tokens that use this role lose its permissions.'],
+    [POLICY, html`Its users lose the permissions that it grants. Any <code>deny</code> rules in it
+        ${' '}end too, which can give them more access.`],
+    [ROLE, html`Its users lose the permissions that it grants. Any <code>deny</code> rules in its
+        ${' '}policies end for them too, which can give them more access.`],
 ]);
 
 const NO_DRAFT = {edits: {}, base: {}};
@@ -162,8 +166,8 @@ function NewSecret({token}) {
             <${Notice} status="warning">
                 An earlier attempt had already created this token, so any later edits were not
                 applied. Check its permissions and expiration time.
-            <//>
-            <${TokenProperties} token=${token}/>`}
+            <//>`}
+        <${TokenProperties} token=${token}/>
         <div class="form card stack">
             <${Notice} status="warning" role="status">
                 Copy the secret now. The web UI does not show it again.
@@ -227,6 +231,7 @@ function EditForm({path, kind, stored, isDeleted, loadError}) {
     const canSave = !readOnly && !isDeleted;
     const canDelete =
         canSave && !kind.builtInIds.includes(id) && id !== currentToken()?.AccessorID;
+    const isAnonymous = kind === TOKEN && id === ANONYMOUS_TOKEN_ID;
     const changesPermissions = edited.some(field => !['Name', 'Description'].includes(field));
     return html`
         <${Header} kind=${kind} title=${kind.nameOf(stored)}>
@@ -239,6 +244,11 @@ function EditForm({path, kind, stored, isDeleted, loadError}) {
             <${Notice} status="warning">
                 This ${kind.singular} may be out of date: ${sanitize(loadError.message)}
             <//>`}
+        ${isAnonymous && html`
+            <${Notice} status="warning">
+                This token applies to every request without a token. Any client that can reach an
+                agent has its permissions.
+            <//>`}
         ${kind === TOKEN && html`<${TokenProperties} token=${stored}/>`}
         ${kind === ROLE && html`<${Properties} entries=${[permissionsEntry(stored)]}/>`}
         <${ObjectForm} kind=${kind} id=${id} editor=${editor} submission=${submission}
@@ -246,6 +256,10 @@ function EditForm({path, kind, stored, isDeleted, loadError}) {
             ${changesPermissions && isUsedByOwnToken(kind, id) && html`
                 <${Notice} status="warning">
                     This changes the permissions of your own token, and can lock you out.
+                <//>`}
+            ${changesPermissions && isAnonymous && html`
+                <${Notice} status="warning">
+                    This changes the permissions of every request without a token.
                 <//>`}
             ${hasConflict
                 ? html`
@@ -290,6 +304,7 @@ function DeleteAction({kind, object}) {
     };
     return html`
         <${Action} label="Delete ${kind.singular}" destructive run=${run}
+            liveDetails=${() => kind !== TOKEN && html`<${Users} kind=${kind} id=${id}/>`}
             command=${() => `registry acl ${kind.singular} delete -id ${id}`}>
             Permanently deletes <b><${Name} text=${kind.nameOf(object)}/></b>.${' '}
             ${DELETION_EFFECTS.get(kind)}

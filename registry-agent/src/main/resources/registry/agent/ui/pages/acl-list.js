@@ -7,7 +7,7 @@ import {areAclsDisabled, currentToken, tokenName} from '../lib/identity.js';
 import {usePermission} from '../lib/permissions.js';
 import {matches} from '../lib/search.js';
 import {query} from '../lib/store.js';
-import {Grants, grantsOf, hasFullAccess} from '../components/acl-grants.js';
+import {Grants, grantsOf, isManagement} from '../components/acl-grants.js';
 import {Copyable} from '../components/copy.js';
 import {DocsLink} from '../components/docs.js';
 import {Empty, Notice, PageHeader, Pending} from '../components/page.js';
@@ -100,7 +100,7 @@ function AclTable({kind, search}) {
         labels: [
             row.ID,
             kind === TOKEN && scopeOf(row),
-            hasFullAccess(row, allRoles()) && 'Full access',
+            isManagement(row, allRoles()) && 'Management',
             grantsOf(row, allRoles()).map(([type]) => type),
         ],
     }));

@@ -74,7 +74,7 @@ function NodeDetails({result, checks, history, search}) {
         <${CheckList} checks=${limitPassingDurations(checks, history)}/>
         <${Section} title="Service instances">
             <${ListResult} result=${{...result, data: entries}} items="instances" resource="service"
-                empty="This node has no service instances.">
+                node=${node.Node} empty="This node has no service instances.">
                 ${() => html`<${InstanceTable} entries=${entries} search=${search} onNode/>`}
             <//>
         <//>
