@@ -79,15 +79,51 @@ test('instancePeriods covers only the time in which an instance was registered',
     );
 });
 
-test('instancePeriods shows no failure for a check without a result', () => {
-    const Output = 'No result yet. The check is new, or a restart or outage has interrupted it.';
-    const silent = instanceWith({...check('ttl', 'critical'), Output});
-    assert.deepEqual(spans(instancePeriods([registration(10)], silent, 40)), ['10-40 passing']);
+const silentCheck = (since, serviceId) => ({
+    ...check('ttl', 'critical', since, since, serviceId),
+    Output: 'No result yet. The check is new, or a restart or outage has interrupted it.',
+});
+
+test('instancePeriods is unknown from the time at which a check has no result', () => {
+    const silent = instanceWith(silentCheck(30));
+    assert.deepEqual(
+        spans(instancePeriods([registration(10)], silent, 40)),
+        ['30-40 unknown', '10-30 passing'],
+    );
 
     const changes = [change(20, 'ttl', '', 'warning'), registration(10)];
     assert.deepEqual(
         spans(instancePeriods(changes, silent, 40)),
-        ['20-40 warning', '10-20 passing'],
+        ['30-40 unknown', '20-30 warning', '10-20 passing'],
+    );
+});
+
+test('silence hides the warning of another check, but no recorded failure', () => {
+    const latestWith = (id, status, ...checks) => spans(instancePeriods(
+        [change(20, id, '', status), registration(10)],
+        instanceWith(...checks),
+        40,
+    ))[0];
+    const withOther = status =>
+        latestWith('http', status, silentCheck(30), check('http', status, 20));
+    assert.equal(withOther('warning'), '30-40 unknown');
+    assert.equal(withOther('critical'), '20-40 critical');
+    assert.equal(latestWith('ttl', 'critical', silentCheck(20)), '20-40 critical');
+});
+
+test('a silent node check makes its node unknown', () => {
+    const checks = [silentCheck(30, ''), check('serfHealth', 'passing', 10, 10, '')];
+    assert.deepEqual(spans(nodePeriods([], checks, 40)), ['30-40 unknown', '10-30 passing']);
+});
+
+test('a healthy service is unknown only while all of its instances are silent', () => {
+    const periodsOf = (...checks) =>
+        instancePeriods([registration(10)], instanceWith(...checks), 40);
+    const first = periodsOf(silentCheck(20));
+    assert.deepEqual(spans(statePeriods([], [...first, ...periodsOf()], 40)), ['10-40 passing']);
+    assert.deepEqual(
+        spans(statePeriods([], [...first, ...periodsOf(silentCheck(30))], 40)),
+        ['30-40 unknown', '10-30 passing'],
     );
 });
 

@@ -9,7 +9,10 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
@@ -22,6 +25,7 @@ import registry.it.fixture.Cluster;
 import registry.it.fixture.Node;
 import registry.it.haproxy.HaproxyEnvironment;
 import registry.testsupport.RequiresPrograms;
+import tools.jackson.databind.JsonNode;
 
 /** Tests that the web UI shows only the past that was recorded, and one problem for each cause. */
 @RequiresPrograms("haproxy")
@@ -32,7 +36,7 @@ final class UiHistoryIT {
             services:
               api: {backup: web-green}
               web-blue: {service: web, tags: [blue], drain: 1s}
-              web-green: {service: web, tags: [green]}
+              web-green: {service: web, tags: [green], route: {frontend: public, hosts: [green.example.org]}}
             """;
 
     /** With this many services, the return of their host fills the Overview's limit of 200 changes. */
@@ -102,6 +106,77 @@ final class UiHistoryIT {
             assertThat(bars()).noneMatch(bar -> bar.contains("critical"));
         }
         deregister("cache-host");
+    }
+
+    @Test
+    void timelinesAreGrayWhileCheckHasNoResult() throws Exception {
+        server.put("/v1/agent/service/register", """
+                {"Name": "audit", "Check": {"TTL": "1h", "Status": "passing"}}
+                """);
+        await().until(() -> server.getJson("/v1/health/checks/audit").size() == 1);
+        server.put("/v1/agent/check/register", "{\"Name\": \"Added\", \"ServiceID\": \"audit\", \"TTL\": \"1h\"}");
+        JsonNode silent = await().until(
+                        () -> server.getJson("/v1/health/checks/audit?filter=Name==Added"), all -> !all.isEmpty());
+        String since = timeOfDay(silent.at("/0/Since"));
+
+        // The service page has a lane for the service, and one for its only instance.
+        Map.of("#/services/audit", 2, "#/services/audit/s1/audit", 1, "#/nodes/s1", 1)
+                .forEach((page, lanes) -> {
+                    open(page);
+                    browser.awaitText(".footnote", "There is no result yet from the check Added.");
+                    assertThat(browser.texts(".bars .unknown")).hasSize(lanes);
+                    assertThat(bars())
+                            .filteredOn(bar -> bar.endsWith("No result yet from the check Added"))
+                            .hasSize(lanes)
+                            .allMatch(bar -> bar.contains(since + " to "));
+                });
+        open("#/services/audit");
+        browser.awaitText(".footnote", "no result yet");
+        assertThat(bars()).filteredOn(bar -> bar.contains(since + ": passing")).hasSize(2);
+
+        server.put("/v1/agent/check/pass/Added", "");
+        browser.awaitTexts(".bars .unknown");
+        server.put("/v1/agent/service/deregister/audit", "");
+    }
+
+    @Test
+    void rowShowsTheOutputOfItsLatestChange() throws Exception {
+        registerExternal("mail-host", "mail", "Queue", "passing", "");
+        registerExternal("mail-host", "mail", "Queue", "critical", "refused");
+        registerExternal("mail-host", "mail", "Queue", "passing", "empty");
+        open("#/nodes/mail-host");
+        browser.awaitTexts(".change:has(.passing) .output", "empty");
+        assertThat(browser.texts(".change .detail small"))
+                .singleElement()
+                .asString()
+                .matches("Earlier, at .+: refused");
+
+        registerExternal("mail-host", "mail", "Queue", "warning", "slow");
+
+        for (String page : List.of("#/?q=mail", "#/services/mail", "#/nodes/mail-host")) {
+            open(page);
+            browser.awaitTexts(".change:has(.warning) .output", "slow");
+            assertThat(browser.texts(".change:has(.warning)")).noneMatch(row -> row.contains("refused"));
+        }
+        deregister("mail-host");
+    }
+
+    @Test
+    void onlyTheEmptyBackendSaysThatItsServiceIsDown() throws Exception {
+        open("#/haproxy");
+        server.put("/v1/agent/check/fail/service:web-2", "");
+        server.put("/v1/agent/check/fail/service:web-3", "");
+
+        browser.awaitText("tr:has(.critical)", "web is down");
+        browser.awaitTexts("tr:has(.critical) .name-cell", "web backend web-green");
+        browser.awaitText("tr:has(.warning)", "This backend is degraded: web has 1 of 3 instances passing");
+        assertThat(browser.texts("tr"))
+                .filteredOn(row -> row.contains("web is down"))
+                .hasSize(1);
+
+        server.put("/v1/agent/check/pass/service:web-2", "");
+        server.put("/v1/agent/check/pass/service:web-3", "");
+        browser.awaitTexts("tr:has(.critical, .warning, .unknown)");
     }
 
     @Test
@@ -252,7 +327,17 @@ final class UiHistoryIT {
         browser.awaitText(".change", "Degraded");
         open("#/nodes/" + host.name());
         browser.awaitText(".check", "detected at");
+        open("#/?q=job");
+        browser.awaitText(".routine summary", "69 services down");
+        browser.awaitText(".routine .tag", "so far");
+        String outage = timeOfDay(server.getJson("/v1/health/history?states&check=_service_state&limit=200")
+                .valueStream()
+                .filter(change -> change.path("ServiceName").asString().startsWith("job-"))
+                .map(change -> change.path("Time"))
+                .min(Comparator.comparing(time -> Instant.parse(time.asString())))
+                .orElseThrow());
 
+        open("#/nodes/" + host.name());
         host.restart();
         browser.awaitTrue("document.querySelectorAll('tbody .passing').length === " + SERVICES_ON_HOST);
         for (String page : List.of("#/", "#/nodes/" + host.name(), "#/services/api/%s/api".formatted(host.name()))) {
@@ -263,6 +348,11 @@ final class UiHistoryIT {
                                     .filteredOn(row -> row.contains("Node failed") || row.contains("Node recovered"))
                                     .hasSize(2));
         }
+        // The start of the outage is no longer among the Overview's last 200 changes.
+        open("#/");
+        browser.awaitText(".routine .subject", "services recovered");
+        browser.awaitText(".routine .tag", "own from %s for ".formatted(outage));
+        assertThat(browser.texts(".routine summary")).noneMatch(row -> row.contains("Since"));
     }
 
     /** Asserts that no tag or address in a table takes more than one line. */
@@ -281,6 +371,11 @@ final class UiHistoryIT {
     private static List<String> bars() {
         String titles = "[...document.querySelectorAll('.bars title')].map(title => title.textContent).join('\\n')";
         return browser.value(titles).asString().lines().toList();
+    }
+
+    private static String timeOfDay(JsonNode timestamp) {
+        return DateTimeFormatter.ofPattern("HH:mm:ss")
+                .format(Instant.parse(timestamp.asString()).atZone(ZoneId.systemDefault()));
     }
 
     private static Instant problemStart() {

@@ -1,6 +1,6 @@
 // The list of recent health changes.
 import {useState} from '../vendor/preact.js';
-import {changeRows} from '../lib/change-rows.js';
+import {changeRows, isRecovery, outageStarts, recoveriesWithoutStart} from '../lib/change-rows.js';
 import {firstLine, formatTime, nameList, plural} from '../lib/format.js';
 import {
     checkLabel,
@@ -9,12 +9,14 @@ import {
     isNodeJoin,
     isRegistrationChange,
     isStateChange,
+    SERVICE_STATE,
     showsCheckName,
 } from '../lib/history.js';
 import {html} from '../lib/html.js';
+import {describeOutages} from '../lib/outages.js';
 import {instanceHref} from '../lib/router.js';
-import {SERF_HEALTH, urgency} from '../lib/status.js';
-import {query} from '../lib/store.js';
+import {isOutdated, SERF_HEALTH, urgency} from '../lib/status.js';
+import {displayedTime, query} from '../lib/store.js';
 import {Empty, Pending, Section} from './page.js';
 import {Status} from './status.js';
 import {List} from './table.js';
@@ -23,24 +25,38 @@ import {Link, Name, NodeLink, ServiceLink, Time} from './text.js';
 /** The number of joins, failures and returns of nodes to request if the history is cut. */
 const NODE_CHANGES_LIMIT = 20;
 
+/** The number of changes of service states to request if the history lacks an outage's start. */
+const STATE_CHANGES_LIMIT = 2_000;
+
 /** Returns the parameters of a history query. */
 const parametersOf = path => new URLSearchParams(path.split('?')[1]);
 
 const isCut = path => query(path).data?.length >= Number(parametersOf(path).get('limit'));
 
-function nodeChangesPath(path) {
+/** Restricts a history query to the changes that have one check ID. */
+function checkPath(path, checkId, limit) {
     const parameters = parametersOf(path);
     parameters.delete('elections');
-    parameters.set('check', SERF_HEALTH);
-    parameters.set('limit', NODE_CHANGES_LIMIT);
+    parameters.set('check', checkId);
+    parameters.set('limit', limit);
     return `/v1/health/history?${parameters}`;
 }
 
+const nodeChangesPath = path => checkPath(path, SERF_HEALTH, NODE_CHANGES_LIMIT);
+const stateChangesPath = path => checkPath(path, SERVICE_STATE, STATE_CHANGES_LIMIT);
+
 /**
  * Returns the paths that a page must watch for {@link RecentChanges}. The checks and services of
- * one node can fill the history's limit, so the failures of nodes then have their own query.
+ * one node can fill the history's limit, so the failures of nodes and services then have their own
+ * queries.
  */
-export const historyPaths = path => isCut(path) ? [path, nodeChangesPath(path)] : [path];
+export function historyPaths(path) {
+    if (!isCut(path)) {
+        return [path];
+    }
+    const lacksStarts = recoveriesWithoutStart(query(path).data).length > 0;
+    return [path, nodeChangesPath(path), ...lacksStarts ? [stateChangesPath(path)] : []];
+}
 
 /**
  * @param {object} props
@@ -54,11 +70,13 @@ export function RecentChanges({title = 'Recent changes', path, search, isDimmed}
     const all = result.data ?? [];
     const olderNodeChanges = (query(nodeChangesPath(path)).data ?? [])
         .filter(change => change.ID < all.at(-1)?.ID && change.From);
-    const rows = changeRows([...all, ...olderNodeChanges], search);
+    const states = query(stateChangesPath(path)).data;
+    const history = [...all, ...olderNodeChanges, ...states ? outageStarts(all, states) : []];
+    const rows = changeRows(history, search);
     // The cut may go through the oldest group of instances, and through that of service states.
     const oldest = [true, false].map(is => all.findLast(change => isStateChange(change) === is));
     const render = row => row.parts
-        ? html`<${CollapsedRow} key=${row.changes.at(-1).ID} ...${row}
+        ? html`<${CollapsedRow} key=${row.changes.at(-1).ID} ...${row} history=${history}
             isCut=${isCut(path) && oldest.some(change => row.changes.includes(change))}/>`
         : html`<${Change} key=${row.changes.at(-1).ID} ...${row}
             dimmed=${isDimmed?.(row.changes[0])}/>`;
@@ -104,27 +122,36 @@ function Subject({change}) {
         <small><${Name} text=${label}/></small>`;
 }
 
+function rankOf(change) {
+    const {status} = describeChange(change);
+    return urgency(status === 'removed' ? 'passing' : status);
+}
+
 /**
- * A row for one change, or for the changes of one incident. The icon shows the latest status,
- * and the text describes the change with the worst status. The row expands to all changes.
+ * A row for one change, or for the changes of one incident. It shows the latest change, and below
+ * a recovery also the worst one. The row expands to all changes.
  */
 function Change({changes, note, dimmed}) {
     const [open, setOpen] = useState(false);
     const [latest] = changes;
-    const descriptions = changes.map(describeChange);
-    const rank = ({status}) => urgency(status === 'removed' ? 'passing' : status);
-    const [worst] = descriptions.toSorted((one, other) => rank(one) - rank(other));
+    const {status, text, isOutput} = describeChange(latest);
+    const [worst] = changes.toSorted((one, other) => rankOf(one) - rankOf(other));
     return html`
         <li class="change ${dimmed ? 'dimmed' : ''}">
             <${Time} time=${latest.Time}/>
-            <${Status} status=${descriptions[0].status}/>
+            <${Status} status=${status}/>
             <span class="subject"><${Subject} change=${latest}/></span>
             <span class="detail">
                 ${changes.length === 1 && note && html`<span class="tag">${note}</span>${' '}`}
                 ${changes.length > 1 && html`
                     <button type="button" class="tag" aria-expanded=${open}
                         onClick=${() => setOpen(!open)}>${note}</button>${' '}`}
-                <span class=${worst.isOutput ? 'output' : null}>${firstLine(worst.text)}</span>
+                <span class=${isOutput ? 'output' : null}>${firstLine(text)}</span>
+                ${worst !== latest && rankOf(latest) === urgency('passing') && html`
+                    <small class="block">
+                        Earlier, at <${Time} time=${worst.Time}/>${': '}
+                        ${firstLine(describeChange(worst).text)}
+                    </small>`}
             </span>
         </li>
         ${open && html`
@@ -150,8 +177,9 @@ function describeRoutine(changes, serviceCount) {
     const registrations = changes.filter(isRegistrationChange);
     const added = registrations.filter(change => change.To).length;
     const [latest] = changes;
+    const state = isRecovery(latest) ? 'recovered' : latest.To || 'no longer monitored';
     const summary = [
-        [isStateChange(latest) ? serviceCount : 0, 'service', latest.To || 'no longer monitored'],
+        [isStateChange(latest) ? serviceCount : 0, 'service', state],
         [added, 'instance', 'registered'],
         [registrations.length - added, 'instance', 'deregistered'],
         [changes.filter(isNodeJoin).length, 'node', 'joined'],
@@ -159,14 +187,26 @@ function describeRoutine(changes, serviceCount) {
     return summary.join(', ') || `${plural(changes.length, 'new check')} passed`;
 }
 
+/** Returns the phrases that say when the changes of a collapsed row happened. */
+function describeTimes(kind, changes, history) {
+    if (kind === 'state') {
+        return describeOutages(changes, history, displayedTime());
+    }
+    if (kind === 'restart') {
+        const interruption = changes.findLast(isOutdated);
+        return interruption ? [`Interrupted at ${formatTime(interruption.Time)}`] : [];
+    }
+    const start = formatTime(changes.at(-1).Time);
+    return start === formatTime(changes[0].Time) ? [] : [`First at ${start}`];
+}
+
 /** A row for many similar incidents, which expands to all of them. */
-function CollapsedRow({kind, changes, parts, isCut}) {
+function CollapsedRow({kind, changes, parts, history, isCut}) {
     const [open, setOpen] = useState(false);
     const names = new Set(changes.map(change => change.ServiceName).filter(Boolean));
     const [latest] = changes;
     const summary =
         kind === 'restart' ? describeRestart(parts) : describeRoutine(changes, names.size);
-    const start = formatTime(changes.at(-1).Time);
     return html`
         <li class="routine">
             <details onToggle=${event => setOpen(event.target.open)}>
@@ -175,8 +215,8 @@ function CollapsedRow({kind, changes, parts, isCut}) {
                     <span class="disclosure"></span>
                     <span class="subject">${isCut && 'At least '}${summary}</span>
                     <span class="detail">
-                        ${start !== formatTime(latest.Time) && html`
-                            <span class="tag">Since ${start}</span>${' '}`}
+                        ${describeTimes(kind, changes, history).map(text => html`
+                            <span class="tag">${text}</span>${' '}`)}
                         ${nameList([...names].sort(), 8)}
                     </span>
                 </summary>

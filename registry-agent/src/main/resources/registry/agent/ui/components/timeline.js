@@ -8,6 +8,7 @@ import {
     formatTime,
     HOUR,
     MINUTE,
+    nameList,
 } from '../lib/format.js';
 import {isElection, isLeaderlessChange, isStateChange} from '../lib/history.js';
 import {html} from '../lib/html.js';
@@ -167,13 +168,24 @@ export function Timeline({history, lanes}) {
                     <${Elections} elections=${elections} axis=${axis}/>`}
                 <${Ticks} axis=${axis}/>
             </div>
-            ${visible.some(lane => lane.periods.some(({status}) => status === 'unknown')) && html`
-                <p class="footnote">Gray bars: health is unknown. Each tooltip says why.</p>`}
+            <${UnknownFootnote} periods=${visible.flatMap(lane => lane.periods)}/>
             ${visible.length > MAX_LANES && html`
                 <p class="footnote">Showing ${MAX_LANES} of ${visible.length}, failures first.</p>`}
             ${knownSince > axis.start && html`
                 <p class="footnote">Changes before ${formatTime(knownSince)} are not shown.</p>`}
         <//>`;
+}
+
+function UnknownFootnote({periods}) {
+    const unknown = periods.filter(period => period.status === 'unknown');
+    const silent = [...new Set(unknown.map(period => period.silentCheck).filter(Boolean))];
+    const checks = `${silent.length > 1 ? 'checks' : 'check'} ${nameList(silent)}`;
+    return unknown.length > 0 && html`
+        <p class="footnote">
+            Gray bars: health is unknown.
+            ${silent.length > 0 && ` There is no result yet from the ${checks}.`}
+            ${unknown.some(period => !period.silentCheck) && ' Each tooltip says why.'}
+        </p>`;
 }
 
 const RangePicker = ({range, onChange}) => html`

@@ -47,7 +47,10 @@ const areClose = (one, other) =>
 const firstOf = ({changes}) => changes[changes.length - 1];
 
 /** @param {Change} change */
-const isRecovery = change => describeChange(change).status === 'passing';
+export const isRecovery = change => describeChange(change).status === 'passing';
+
+/** @param {Change} change */
+const startsIncident = change => ['', 'passing', 'healthy'].includes(change.From);
 
 /** @param {Change} change */
 const instanceKey = change => `${change.Node}\n${change.ServiceID}`;
@@ -131,7 +134,7 @@ function noteOf(incident) {
     const {changes} = incident;
     const first = firstOf(incident);
     const duration = formatDuration(newestFirst(first, changes[0]));
-    const hasStart = ['', 'passing', 'healthy'].includes(first.From) && !isRecovery(first);
+    const hasStart = startsIncident(first) && !isRecovery(first);
     if (changes.length === 2 && hasStart && isRecovery(changes[0])) {
         const isMaintenance = describeChange(first).status === 'maintenance';
         return `${isMaintenance ? 'Ended' : 'Recovered'} after ${duration}`;
@@ -203,4 +206,28 @@ export function changeRows(changes, search) {
     const incidents = findIncidents(changes)
         .filter(incident => !search || matches(search, searchable(incident)));
     return collapse(incidents.sort(order)).sort(order);
+}
+
+/**
+ * Returns the oldest change of each collapsed recovery whose outage started before the changes.
+ *
+ * @param {Change[]} changes
+ */
+export const recoveriesWithoutStart = changes => changeRows(changes)
+    .flatMap(row => row.kind === 'state' ? row.parts ?? [] : [])
+    .filter(part => isRecovery(part.changes[0]) && !startsIncident(firstOf(part)))
+    .map(firstOf);
+
+/**
+ * Returns the changes that {@link recoveriesWithoutStart} lack.
+ *
+ * @param {Change[]} changes
+ * @param {Change[]} states changes of service states that reach further back
+ */
+export function outageStarts(changes, states) {
+    const byService = Map.groupBy(states, change => change.ServiceName);
+    return recoveriesWithoutStart(changes).flatMap(({ID, ServiceName}) => {
+        const older = byService.get(ServiceName)?.filter(change => change.ID < ID) ?? [];
+        return older.slice(0, older.findIndex(startsIncident) + 1);
+    });
 }

@@ -1,5 +1,6 @@
 // Parses the status reports that registry-haproxy publishes in the KV store.
 import {decodeBase64, decodeUtf8} from './encoding.js';
+import {plural} from './format.js';
 import {mostUrgent, problemStatus} from './status.js';
 import {query} from './store.js';
 import {
@@ -36,6 +37,7 @@ const REPORT_TEMPLATE = {
         drained: 0,
         stale: false,
         failedPercent: 0,
+        failureImpact: '',
         failingServers: [''],
         differences: [{server: '', address: '', state: '', reason: ''}],
         omittedDifferences: 0,
@@ -117,6 +119,10 @@ export function haproxyReports() {
     return parsedReports.get(pairs);
 }
 
+/** Returns whether a report is current. Its lock can outlast the process that wrote it. */
+export const isReporting = ({running, node}) => running && !problemsOf('haproxy', node)
+    .some(({Kind}) => ['haproxy_not_reporting', 'haproxy_stopped'].includes(Kind));
+
 /** Returns whether a backend has neither an instance nor a backup that can serve requests. */
 export const isUnavailable = ({up, backup}) => up === 0 && !backup;
 
@@ -144,12 +150,27 @@ export function selectsUnhealthy({servers, excluded, drained, detailsOmitted}, s
         || (hasUnlisted && excluded.length + drained > 0);
 }
 
-/** Returns the state of a backend's service, unless only instances of other backends cause it. */
+/** Returns whether a backend has no instance that it should use, or its requests fail. */
+const hasOutage = backend =>
+    isUnavailable(backend) || backend.stale || backend.failureImpact === 'outage';
+
+/**
+ * Returns the state of a backend's service, unless only instances of other backends cause it. The
+ * outage of one backend makes its service down, but at most degrades the other backends.
+ */
 export function backendState(backend) {
     const state = backend.datacenter ? undefined : serviceState(backend.service);
     const hasOwnFailure = backend.up === 0 || backend.failedPercent > 0
         || differsFromCatalog(backend);
-    return state && (hasOwnFailure || selectsUnhealthy(backend, state)) ? state : undefined;
+    if (!state || !(hasOwnFailure || selectsUnhealthy(backend, state))) {
+        return undefined;
+    }
+    if (state.State !== 'down' || hasOutage(backend)) {
+        return state;
+    }
+    const {Name, Healthy, Instances} = state;
+    const Detail = `${Name} has ${Healthy} of ${plural(Instances, 'instance')} passing`;
+    return {...state, State: 'degraded', Title: 'This backend is degraded', Detail};
 }
 
 /**

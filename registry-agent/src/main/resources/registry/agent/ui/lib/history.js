@@ -23,7 +23,7 @@ import {countedAs, isMaintenanceCheck, problemStatus, SERF_HEALTH} from './statu
 const LEADER_ELECTION = '_leader_election';
 
 /** The CheckID of an entry that records a change of a service's state in the health summary. */
-const SERVICE_STATE = '_service_state';
+export const SERVICE_STATE = '_service_state';
 
 /** The CheckID of the entries that record the start and the end of a period without a leader. */
 const CLUSTER_LEADER = '_cluster_leader';

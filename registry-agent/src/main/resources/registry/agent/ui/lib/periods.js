@@ -1,7 +1,13 @@
 // @ts-check
 // Derives the periods of a timeline from the health history and the current checks. A status holds
 // from its recorded start until the next change. All lists of changes are ordered newest first.
-import {describeChange, isLeaderlessChange, isRegistrationChange, NO_LEADER} from './history.js';
+import {
+    checkLabel,
+    describeChange,
+    isLeaderlessChange,
+    isRegistrationChange,
+    NO_LEADER,
+} from './history.js';
 import {checkStatus, isSilent, SERF_HEALTH} from './status.js';
 
 /** @import {Change} from './history.js' */
@@ -9,7 +15,9 @@ import {checkStatus, isSilent, SERF_HEALTH} from './status.js';
 /**
  * @typedef {object} Check
  * @property {string} CheckID
+ * @property {string} Name
  * @property {string} ServiceID
+ * @property {string} ServiceName
  * @property {string} Status
  * @property {string} Output
  * @property {string} [Since]
@@ -18,14 +26,24 @@ import {checkStatus, isSilent, SERF_HEALTH} from './status.js';
 
 /** @typedef {{CreateIndex: number, Checks: Check[]}} Instance includes the checks of its node */
 /** @typedef {{start: number, end: number}} Span in epoch milliseconds */
-/** @typedef {Span & {status: string, text?: string}} Period */
+/**
+ * @typedef {Span & {status: string, text?: string, silentCheck?: string}} Period
+ *     `silentCheck` is the label of the check that has no result, if the status is unknown for that
+ *     reason.
+ */
 /** @typedef {Period & {CheckID: string, ServiceID: string}} CheckPeriod */
 
 /** The number of changes that the servers keep for a check or service. See HealthHistoryTable. */
 const MAX_KEPT_CHANGES = 100;
 
-/** The status of overlapping periods is the first of these that any of them has. */
-const PRECEDENCE = ['maintenance', 'critical', 'warning', 'unknown', 'passing'];
+/**
+ * The status of overlapping periods is the first of these that any of them has. Silence precedes a
+ * warning, because the API treats it as critical.
+ */
+const PRECEDENCE = ['maintenance', 'critical', 'silent', 'warning', 'unknown', 'passing'];
+
+/** @param {Period} period */
+const rankOf = ({status, silentCheck}) => PRECEDENCE.indexOf(silentCheck ? 'silent' : status);
 
 const NOT_RECORDED = {status: 'unknown', text: 'Not recorded'};
 
@@ -71,6 +89,19 @@ function periodBefore(change, check, changes) {
         return {...NOT_RECORDED, start: isCurrent ? start : timeOf(oldest), end};
     }
     return {status: checkStatus({CheckID, Status: From}), start, end};
+}
+
+/**
+ * Returns the fields of a period that describe a check's current status.
+ *
+ * @param {Check} check
+ */
+function currentStatus(check) {
+    if (!isSilent(check)) {
+        return {status: checkStatus(check)};
+    }
+    const silentCheck = checkLabel(check);
+    return {status: 'unknown', text: `No result yet from the check ${silentCheck}`, silentCheck};
 }
 
 /**
@@ -148,16 +179,16 @@ function periodsOfChecks(changes, checks, now) {
         }
     }
 
-    // The history omits silence, so a silent check keeps its last recorded status.
-    for (const check of current.values().filter(each => !isSilent(each))) {
+    // The history omits silence. A check that turns from critical to silent keeps its Since, so its
+    // recorded failure continues.
+    for (const check of current.values()) {
         const recorded = open.get(check.CheckID);
-        const status = checkStatus(check);
-        if (recorded?.status !== status) {
+        if (recorded?.status !== checkStatus(check)) {
             const start = check.Since ? Date.parse(check.Since) : firstSeen(check, changes);
             if (recorded) {
                 close(recorded, start);
             }
-            add(check, {status, start, end: now});
+            add(check, {...currentStatus(check), start, end: now});
         }
     }
     [...open.values()].filter(period => checks && !current.has(period.CheckID))
@@ -195,13 +226,13 @@ function combine(periods) {
     let start = 0;
     for (const {time: end, period} of boundaries) {
         if (start < end && active.size > 0) {
-            const {status, text} = active.values().reduce((one, other) =>
-                PRECEDENCE.indexOf(other.status) < PRECEDENCE.indexOf(one.status) ? other : one);
+            const {status, text, silentCheck} =
+                active.values().reduce((one, other) => rankOf(other) < rankOf(one) ? other : one);
             const last = combined.at(-1);
-            if (last?.status === status && last.end === start) {
+            if (last?.status === status && last.silentCheck === silentCheck && last.end === start) {
                 last.end = end;
             } else {
-                combined.push({status, text, start, end});
+                combined.push({status, text, silentCheck, start, end});
             }
         }
         start = end;
@@ -271,10 +302,10 @@ export const nodePeriods = (changes, checks, now) =>
 /**
  * Returns the periods of a service's recorded states. The history has no state change for the
  * registration or deregistration of a healthy service, so that state counts only while an
- * instance existed.
+ * instance existed. It is unknown while all instances are silent.
  *
  * @param {Change[]} changes the changes of the service's state
- * @param {Span[]} instances the periods of all instances
+ * @param {Period[]} instances the periods of all instances
  * @param {number} now
  * @returns {Period[]}
  */
@@ -292,9 +323,17 @@ export function statePeriods(changes, instances, now) {
     if ((changes.at(-1)?.From ?? 'healthy') === 'healthy' && changes.length < MAX_KEPT_CHANGES) {
         periods.push({status: 'passing', start: 0, end});
     }
-    const spans = combine(instances.map(span => ({...span, status: 'passing'})));
+    const spans = combine(instances.filter(period => !period.silentCheck)
+        .map(period => ({...period, status: 'passing'})));
+    // A known silence lasts until now, so only its part after the last result counts.
+    const silence = within(
+        combine(instances.filter(period => period.silentCheck)),
+        [{start: spans[0]?.end ?? 0, end: now}],
+    );
     return periods.filter(period => period.start < period.end)
-        .flatMap(period => period.status === 'passing' ? within([period], spans) : period);
+        .flatMap(period => period.status === 'passing'
+            ? [...within(silence, [period]), ...within([period], spans)]
+            : period);
 }
 
 /**

@@ -6,6 +6,7 @@ import {
     differsFromCatalog,
     HAPROXY_REPORTS,
     haproxyReports,
+    isReporting,
     REPORT_PREFIX,
     reportStatus,
 } from '../lib/haproxy-reports.js';
@@ -75,6 +76,7 @@ function RunningReport({report, search}) {
     }));
     return html`
         <p class="subtitle">
+            ${!isReporting(report) && `Last report, from ${formatTime(report.reportedAt)}: `}
             ${matchesCatalog ? 'In sync with the catalog' : 'Differs from the catalog'}
             ${` · ${plural(reloads, 'reload')}`}
             ${lastReloadAt && `, the last at ${formatTime(lastReloadAt)}`}

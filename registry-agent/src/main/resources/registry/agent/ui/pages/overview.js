@@ -9,7 +9,12 @@ import {
     plural,
     sanitize,
 } from '../lib/format.js';
-import {HAPROXY_REPORTS, haproxyReports, reportStatus} from '../lib/haproxy-reports.js';
+import {
+    HAPROXY_REPORTS,
+    haproxyReports,
+    isReporting,
+    reportStatus,
+} from '../lib/haproxy-reports.js';
 import {html} from '../lib/html.js';
 import {matches} from '../lib/search.js';
 import {mostUrgent, problemStatus} from '../lib/status.js';
@@ -146,7 +151,7 @@ function Totals({summary}) {
 }
 
 function LoadBalancers({summary}) {
-    const reports = haproxyReports().filter(report => report.running);
+    const reports = haproxyReports().filter(isReporting);
     const statuses = [
         ...reports.map(report => reportStatus(report)),
         ...problemsAbout('haproxy').map(problemStatus),
