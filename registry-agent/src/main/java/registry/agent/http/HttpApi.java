@@ -68,13 +68,13 @@ public final class HttpApi implements AutoCloseable {
     // Visible for testing.
     final ClientQuota blockingQueries = MemoryBudget.BLOCKING_QUERIES.newQuota();
     final WriteQuotas writes = new WriteQuotas();
+    final Server jetty;
 
     private final RouteTable routes;
     private final ExecutorService virtualThreads = Executors.newVirtualThreadPerTaskExecutor();
     private final Set<Cancellation> openStreams = ConcurrentHashMap.newKeySet();
     private final AclCache tokens;
     private final HttpListeners listeners;
-    private final Server jetty;
     private final PerClientConnectionLimiter connections;
     private final AtomicReference<AgentConfig> current;
 
@@ -146,6 +146,7 @@ public final class HttpApi implements AutoCloseable {
         } catch (Exception e) {
             throw new IOException("http: " + e.getMessage(), e);
         }
+        listeners.scheduleLeadingTask();
         tokens.start();
     }
 

@@ -1,11 +1,16 @@
 package registry.agent.http;
 
 import java.net.InetAddress;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import org.eclipse.jetty.http.HttpException;
 import org.eclipse.jetty.io.Connection;
+import org.eclipse.jetty.io.EndPoint;
 import org.eclipse.jetty.io.EofException;
+import org.eclipse.jetty.io.IdleTimeout;
+import org.eclipse.jetty.server.HttpStream;
 import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.util.Callback;
@@ -108,6 +113,42 @@ final class RequestThread {
             abandoned.end();
             connections.removeCloseListener(connection, onClose);
         }
+    }
+
+    /**
+     * Runs the wait of a blocking query with the idle timer of its connection or HTTP/2 stream suspended. Ignoring each
+     * expiry instead would cost CPU time for as long as the query waits. The wait must not read the request or write
+     * the response, because nothing would detect a stalled client.
+     */
+    <T> T withoutIdleTimeout(Supplier<T> wait) {
+        HttpStream stream = httpStream();
+        long timeoutMillis = stream.getIdleTimeout();
+        stream.setIdleTimeout(0);
+        try {
+            return wait.get();
+        } finally {
+            // A new timer would keep a closed HTTP/2 connection in memory.
+            if (!abandoned.isCanceled()) {
+                resetIdleTime(connection.getEndPoint());
+                stream.setIdleTimeout(timeoutMillis);
+            }
+        }
+    }
+
+    /** Returns the request's stream, which Jetty reveals only to a function that may wrap it. */
+    private HttpStream httpStream() {
+        var found = new AtomicReference<HttpStream>();
+        request.addHttpStreamWrapper(stream -> {
+            found.set(stream);
+            return stream;
+        });
+        return Objects.requireNonNull(found.get());
+    }
+
+    /** Keeps a socket's timer from counting the wait and expiring immediately. An HTTP/2 stream does this itself. */
+    private static void resetIdleTime(EndPoint endPoint) {
+        EndPoint socket = endPoint instanceof EndPoint.Wrapper tls ? tls.unwrap() : endPoint;
+        ((IdleTimeout) socket).notIdle();
     }
 
     void setRoute(Route route) {

@@ -15,8 +15,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
+import org.eclipse.jetty.http2.HTTP2Connection;
+import org.eclipse.jetty.io.EndPoint;
+import org.eclipse.jetty.io.ssl.SslConnection;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
@@ -32,6 +36,8 @@ import registry.common.tls.TlsFiles;
 @Tag("verify")
 @Execution(ExecutionMode.CONCURRENT)
 class IdleTimeoutTest {
+    private static final long IDLE_TIMEOUT_MILLIS = 30_000;
+
     private static final String READ = "/v1/catalog/nodes";
     private static final String BLOCKING_QUERY = READ + "?index=7";
 
@@ -64,12 +70,14 @@ class IdleTimeoutTest {
                     transport, "aborts stalled query", (api, wire) -> abortsStalledReader(api, wire, BLOCKING_QUERY)));
             tests.add(http1(transport, "sends large response after long wait", this::sendsLargeResponse));
             tests.add(http1(transport, "keeps unused connection after query", this::keepsUnusedConnection));
+            tests.add(http1(transport, "suspends timer only for query", this::suspendsTimerOnlyForQuery));
         }
         tests.add(http2("keeps connection with stalled headers", this::keepsConnectionWithStalledHeaders));
         tests.add(http2("rejects stalled body", this::rejectsStalledBody));
         tests.add(http2("aborts stalled read", (api, wire) -> abortsStalledReader(api, wire, READ)));
         tests.add(http2("aborts stalled query", (api, wire) -> abortsStalledReader(api, wire, BLOCKING_QUERY)));
         tests.add(http2("sends large response after long wait", this::sendsLargeResponse));
+        tests.add(http2("suspends timer only for query", this::suspendsTimerOnlyForQuery));
         return tests;
     }
 
@@ -135,6 +143,41 @@ class IdleTimeoutTest {
         outlastIdleTimeout(api);
         wire.get(READ);
         assertThat(wire.response().status()).isEqualTo(200);
+    }
+
+    private void suspendsTimerOnlyForQuery(TestApi api, Wire wire) throws IOException {
+        api.servers.busy = true;
+        for (String target : List.of(BLOCKING_QUERY, READ, BLOCKING_QUERY)) {
+            wire.get(target);
+            assertTimeoutAndWake(api, target.equals(READ) ? IDLE_TIMEOUT_MILLIS : 0);
+            assertThat(wire.response().status()).isEqualTo(200);
+        }
+    }
+
+    private void suspendsTimerOnlyForQuery(TestApi api, Http2Wire wire) throws IOException {
+        api.servers.busy = true;
+        wire.get(BLOCKING_QUERY);
+        assertTimeoutAndWake(api, 0);
+        assertThat(wire.body()).asString().isEqualTo("[]");
+        wire.get(READ);
+        assertTimeoutAndWake(api, IDLE_TIMEOUT_MILLIS);
+    }
+
+    /** Asserts the idle timeout of the only request while it waits for the servers. */
+    private static void assertTimeoutAndWake(TestApi api, long timeoutMillis) {
+        await().until(() -> !api.servers.blocked.isEmpty());
+        await().untilAsserted(() -> assertThat(Stream.of(api.http.jetty.getConnectors())
+                        .flatMap(connector -> connector.getConnectedEndPoints().stream())
+                        .flatMap(IdleTimeoutTest::idleTimeouts))
+                .containsExactly(timeoutMillis));
+        api.servers.change();
+    }
+
+    private static Stream<Long> idleTimeouts(EndPoint socket) {
+        return socket.getConnection() instanceof SslConnection tls
+                        && tls.getSslEndPoint().getConnection() instanceof HTTP2Connection http2
+                ? http2.getSession().getStreams().stream().map(stream -> stream.getIdleTimeout())
+                : Stream.of(socket.getIdleTimeout());
     }
 
     private static void outlastIdleTimeout(TestApi api) throws IOException {

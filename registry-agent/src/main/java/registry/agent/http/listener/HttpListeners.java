@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import jdk.net.ExtendedSocketOptions;
 import org.eclipse.jetty.alpn.server.ALPNServerConnectionFactory;
 import org.eclipse.jetty.http.UriCompliance;
@@ -171,6 +172,14 @@ public final class HttpListeners implements AutoCloseable {
         http.setUriCompliance(UriCompliance.UNSAFE);
         http.setHttpCompliance(Http1Connections.COMPLIANCE);
         return http;
+    }
+
+    /**
+     * Keeps an empty task ahead of every new idle timer until the server stops. A blocking query restarts its timer,
+     * which would otherwise wake the scheduler's thread whenever all other connections are waiting too.
+     */
+    public void scheduleLeadingTask() {
+        server.getScheduler().schedule(this::scheduleLeadingTask, IDLE_TIMEOUT_MILLIS / 2, TimeUnit.MILLISECONDS);
     }
 
     /** Returns the port of the first TCP listener for plain HTTP, or -1 if there is none. */
