@@ -6,20 +6,21 @@ Prints the ratio to Consul and the growth, worst first, and exits with 1 if an o
 
 Environment:
   BENCH_GROUPS     a comma-separated selection of: catalog, dns, query, session, acl, kv, event, cli, agent, checks,
-                   haproxy, snapshot (default: all)
+                   haproxy, waiting, snapshot (default: all)
   BENCH_SIZES      a comma-separated selection of: 1, 10 (default: both)
   BENCH_ROUNDS     the number of rounds per operation (default: 3)
   BENCH_WARM_UP    the CPU seconds for which each operation runs before it is first measured (default: 2)
   BENCH_PROGRAMS, REGISTRY, NATIVE, BASELINE, CONSUL    as in bench.py
 """
 import contextlib
+import resource
 import shutil
 import sys
 from collections.abc import Callable, Iterator
 
 sys.dont_write_bytecode = True
 from bench_cluster import BenchmarkError, Cluster, find_programs, select, use_x25519
-from features import agent, api, checks, commands, dataset, dns, haproxy, measure
+from features import agent, api, checks, commands, dataset, dns, haproxy, measure, waiting
 from features.deployment import Deployment
 from features.report import Report
 
@@ -30,7 +31,7 @@ Group = Callable[[list[Deployment]], Iterator[measure.Operation]]
 GROUPS: dict[str, Group] = {
     'catalog': api.catalog, 'dns': dns.operations, 'query': api.query, 'session': api.session, 'acl': api.acl,
     'kv': api.kv, 'event': api.event, 'cli': commands.operations, 'agent': agent.operations,
-    'checks': checks.operations, 'haproxy': haproxy.operations, 'snapshot': api.snapshot,
+    'checks': checks.operations, 'haproxy': haproxy.operations, 'waiting': waiting.operations, 'snapshot': api.snapshot,
 }
 
 
@@ -76,6 +77,9 @@ def main() -> None:
     sizes = sorted(map(int, select('BENCH_SIZES', ['1', '10'])))
     if 'haproxy' in groups and not shutil.which('haproxy'):
         raise BenchmarkError('haproxy is not on the PATH. Install it, or omit its group from BENCH_GROUPS.')
+    # The waiting queries need a file descriptor each, in this script and in Consul, which inherits the limit.
+    max_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (max_files, max_files))
     programs, report = find_programs(), Report(sizes)
     try:
         with contextlib.ExitStack() as stack:

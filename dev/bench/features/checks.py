@@ -54,7 +54,8 @@ def serve_target(deployment: Deployment) -> Iterator[None]:
 
 
 def count_runs(deployment: Deployment) -> int:
-    return run_log(deployment).stat().st_size
+    log = run_log(deployment)
+    return log.stat().st_size if log.exists() else 0
 
 
 def check_runs(name: str, usual_count: int, check: Callable[[Deployment], dict[str, Any]]) -> Operation:
@@ -80,11 +81,14 @@ def check_runs(name: str, usual_count: int, check: Callable[[Deployment], dict[s
     return Operation(name, measure)
 
 
+def script_runs(name: str) -> Operation:
+    return check_runs(name, SCRIPT_CHECKS, lambda each: {'args': ['/bin/sh', '-c', 'echo >>"$0"', str(run_log(each))]})
+
+
 def operations(deployments: list[Deployment]) -> Iterator[Operation]:
     with contextlib.ExitStack() as stack:
         for deployment in deployments:
             stack.enter_context(serve_target(deployment))
         yield check_runs('Check: HTTP', LOCAL_SERVICES, lambda each: {'http': f'http://{target_address(each)}/'})
         yield check_runs('Check: TCP', LOCAL_SERVICES, lambda each: {'tcp': target_address(each)})
-        yield check_runs('Check: script', SCRIPT_CHECKS,
-                         lambda each: {'args': ['/bin/sh', '-c', 'echo >>"$0"', str(run_log(each))]})
+        yield script_runs('Check: script')
