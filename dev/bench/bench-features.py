@@ -10,7 +10,7 @@ Environment:
   BENCH_SIZES      a comma-separated selection of: 1, 10 (default: both)
   BENCH_ROUNDS     the number of rounds per operation (default: 3)
   BENCH_WARM_UP    the CPU seconds for which each operation runs before it is first measured (default: 2)
-  BENCH_PROGRAMS, REGISTRY, NATIVE, BASELINE, CONSUL    as in bench.py
+  BENCH_PROGRAMS, REGISTRY, BASELINE, CONSUL    as in bench.py
 """
 import contextlib
 import resource

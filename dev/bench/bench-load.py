@@ -12,9 +12,8 @@ Environment:
   BENCH_SETUPS       a comma-separated selection of: server, server-secure, server-tls, cluster, cluster-secure,
                      cluster-tls (default: all)
   BENCH_OPERATIONS   a comma-separated selection of the table's operations, such as "KV GET 200 KB" (default: all)
-  BENCH_PROGRAMS     a comma-separated selection of: registry, native, baseline, consul (default: all that are available)
+  BENCH_PROGRAMS     a comma-separated selection of: registry, baseline, consul (default: all that are available)
   REGISTRY           the registry launcher (default: target/registry/bin/registry)
-  NATIVE             the directory of the native build, such as target/registry-native
   BASELINE           the directory of another registry distribution to compare with
   CONSUL             the Consul binary (default: see dev/install/consul.sh)
 """

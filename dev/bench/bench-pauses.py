@@ -3,7 +3,7 @@
 
 Environment:
   BENCH_KEYS    comma-separated numbers of keys, each with a value of 100 bytes (default: 100000,300000,900000)
-  BENCH_PROGRAMS, REGISTRY, NATIVE, BASELINE    as in bench.py. Consul is skipped.
+  BENCH_PROGRAMS, REGISTRY, BASELINE    as in bench.py. Consul is skipped.
 """
 import base64
 import os

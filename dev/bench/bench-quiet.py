@@ -3,7 +3,7 @@
 
 Environment:
   BENCH_MINUTES    the duration (default: 10). CPU time and latency are those of the last fifth.
-  BENCH_PROGRAMS, REGISTRY, NATIVE, BASELINE, CONSUL    as in bench-site.py
+  BENCH_PROGRAMS, REGISTRY, BASELINE, CONSUL    as in bench-site.py
 """
 import collections
 import concurrent.futures

@@ -5,9 +5,8 @@ Exits with status 1 if registry does not complete a workload, fails a request, h
 A workload that Consul fails to complete in the same run does not affect the status.
 
 Environment:
-  BENCH_PROGRAMS   a comma-separated selection of: registry, native, baseline, consul (default: all that are available)
+  BENCH_PROGRAMS   a comma-separated selection of: registry, baseline, consul (default: all that are available)
   REGISTRY         the registry launcher (default: target/registry/bin/registry)
-  NATIVE           the directory of the native build, such as target/registry-native
   BASELINE         the directory of another registry distribution to compare with
   CONSUL           the Consul binary (default: see dev/install/consul.sh)
   VAULT            the Vault binary (default: install conda-forge's build into target/vault)
@@ -628,7 +627,7 @@ def main():
 
     exempt = [workload for (name, workload), run in runs.items() if name == 'Consul' and run.error]
     failed = [workload for (name, workload), run in runs.items()
-              if name in ('registry', 'native') and not run.has_passed() and workload not in exempt]
+              if name == 'registry' and not run.has_passed() and workload not in exempt]
     if failed:
         sys.exit(f'registry failed these workloads: {", ".join(failed)}')
 

@@ -4,9 +4,8 @@
 Environment:
   BENCH_ROUNDS       the number of rounds (default: 5)
   BENCH_PARTS        a comma-separated selection of: startup, registration, https, failover (default: all)
-  BENCH_PROGRAMS     a comma-separated selection of: registry, native, baseline, consul (default: all that are available)
+  BENCH_PROGRAMS     a comma-separated selection of: registry, baseline, consul (default: all that are available)
   REGISTRY           the registry launcher (default: target/registry/bin/registry)
-  NATIVE             the directory of the native build, such as target/registry-native
   BASELINE           the directory of another registry distribution to compare with
   CONSUL             the Consul binary (default: see dev/install/consul.sh)
 """

@@ -57,7 +57,6 @@ def find_programs():
     """Returns the executables to compare, by name. Skips an unavailable program unless BENCH_PROGRAMS lists it."""
     finders = {
         'registry': lambda: os.environ.get('REGISTRY', f'{HOME}/target/registry/bin/registry'),
-        'native': lambda: os.environ.get('NATIVE') and os.environ['NATIVE'] + '/bin/registry',
         'baseline': lambda: os.environ.get('BASELINE') and os.environ['BASELINE'] + '/bin/registry',
         'consul': lambda: subprocess.run([f'{HOME}/dev/install/consul.sh'], stdout=subprocess.PIPE, text=True).stdout.strip(),
     }
