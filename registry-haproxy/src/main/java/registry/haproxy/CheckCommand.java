@@ -64,6 +64,8 @@ final class CheckCommand {
                             + "or use \"registry-haproxy run -exec\"%n",
                     file);
         }
+        ConfigRenderer.pathWarnings(config)
+                .forEach(warning -> System.err.println(file + ": warning: " + PublishedServices.nameRule(warning)));
         boolean hasRuleFilters = baseConfig.publish().stream().anyMatch(PublishRule::hasFilter);
         try {
             // Query the registry so that it validates the filter expressions. The query also logs
@@ -71,7 +73,7 @@ final class CheckCommand {
             CatalogWatches.fetch(hasRuleFilters ? config : baseConfig);
             return 0;
         } catch (IOException e) {
-            String message = DurableFiles.explain(e).replaceFirst("services\\.\\S+:check-(\\d+)", "publish[$1]");
+            String message = PublishedServices.nameRule(DurableFiles.explain(e));
             boolean isInvalidFilter = e instanceof CatalogWatches.InvalidFilterException;
             String warning = isInvalidFilter ? "" : "warning: ";
             System.err.println(file + ": " + warning + message);

@@ -93,6 +93,33 @@ class HaproxyMainTest {
     @Test
     void warnsAboutUnusedServiceWhoseNameIsPrefixOfUsedOne() throws IOException {
         writeConfig("  api: {}\n  api2: {}\n  site: {bind: ':1', frontend: 'use_backend api2 if TRUE'}");
+        assertThat(checkWarnings()).contains("services.api: no frontend").doesNotContain("services.api2: no frontend");
+    }
+
+    @Test
+    void warnsAboutEachRuleThatRejectsEveryAmbiguousPath() throws IOException {
+        writeConfig("""
+                  plain: {bind: ':1', backend: 'http-request set-path /b if { path_beg /a }'}
+                  own: {bind: ':2', backend: ['http-request set-path /b', 'http-request deny if { path /own }']}
+                  routed: {route: {frontend: f}, backend: 'http-request deny if { url_beg /routed }'}
+                  open: {bind: ':3', allow_ambiguous_paths: true, backend: 'http-request deny if { url_beg /open }'}
+                frontends:
+                  f: {bind: ':4', frontend: 'http-request deny if { base_sub /shared }'}
+                publish:
+                  - {tag: t, frontend: f, host: '{name}.org', backend: 'http-request deny if { url_beg /rule }'}
+                """);
+
+        assertThat(checkWarnings().lines().filter(line -> line.contains("allow_ambiguous_paths")))
+                .map(line -> line.substring(line.indexOf("entry=")))
+                .containsExactlyInAnyOrder(
+                        "entry=services.own rule=\"http-request deny if { path /own }\" rewrite=\"http-request set-path /b\"",
+                        "entry=services.routed rule=\"http-request deny if { url_beg /routed }\"",
+                        "entry=frontends.f rule=\"http-request deny if { base_sub /shared }\"",
+                        "entry=publish[0] rule=\"http-request deny if { url_beg /rule }\"");
+    }
+
+    /** Returns the warnings of a {@code check} command, which must succeed. */
+    private String checkWarnings() {
         PrintStream original = System.err;
         var errors = new ByteArrayOutputStream();
         try {
@@ -101,9 +128,7 @@ class HaproxyMainTest {
         } finally {
             System.setErr(original);
         }
-        assertThat(errors.toString(StandardCharsets.UTF_8))
-                .contains("services.api: no frontend")
-                .doesNotContain("services.api2: no frontend");
+        return errors.toString(StandardCharsets.UTF_8);
     }
 
     @Test

@@ -1,24 +1,35 @@
 package registry.haproxy;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 import static org.assertj.core.api.SoftAssertions.assertSoftly;
 import static org.awaitility.Awaitility.await;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
 import registry.haproxy.config.ConfigReader;
+import registry.haproxy.reconcile.Configurations;
 
 /** Tests that no spelling of a path escapes a user's rule, and that other paths reach the instance unchanged. */
 @Tag("verify")
 final class PathRulesTest extends ControllerFixture {
     private static final String DENY = "http-request deny if { path_beg /admin/ }";
+
+    private static final String STRIP = "http-request replace-path ^/v1(.*) \\1";
+    private static final String CONDITIONAL_STRIP = STRIP + " if { path_beg /admin/ /v1/ }";
 
     private static final List<String> ESCAPING = List.of(
             "//admin/x",
@@ -101,10 +112,107 @@ final class PathRulesTest extends ControllerFixture {
                         "default: first, allow_ambiguous_paths: true, frontend: ['" + DENY + "']",
                         Rejects.NONE);
 
-        String text = text(services.toString()).replace("frontends:\n", "frontends:\n" + frontends);
+        startWithFrontends(frontends);
+
+        verifyEntrances();
+    }
+
+    @Test
+    void ignoresRewriteForItsOwnConditionUnlessAnotherCanPrecedeIt() throws Exception {
+        bind("front", lines("frontend", CONDITIONAL_STRIP), Rejects.ESCAPING);
+        bind("back", lines("backend", CONDITIONAL_STRIP), Rejects.ESCAPING);
+        bind("wildcard", lines("frontend", STRIP + " if { path_reg ^/admin/[^/] }"), Rejects.ESCAPING);
+        bind("first", lines("backend", CONDITIONAL_STRIP, STRIP), Rejects.ESCAPING);
+        bind(
+                "sibling",
+                lines("backend", CONDITIONAL_STRIP) + ", frontend: use_backend back if FALSE",
+                Rejects.ESCAPING);
+        route("routed", lines("backend", CONDITIONAL_STRIP), Rejects.ESCAPING);
+        bind("second", lines("backend", STRIP, CONDITIONAL_STRIP), Rejects.BOTH);
+        bind("twice", lines("backend", CONDITIONAL_STRIP, CONDITIONAL_STRIP), Rejects.BOTH);
+        bind("after-front", lines("frontend", STRIP) + ", " + lines("backend", CONDITIONAL_STRIP), Rejects.BOTH);
+        bind("before-backup", lines("backend", STRIP) + ", backup: back", Rejects.BOTH);
+        bind("named", lines("backend", "acl a path_beg /admin/", STRIP + " if a"), Rejects.BOTH);
+        bind("other-rule", lines("backend", CONDITIONAL_STRIP, DENY), Rejects.BOTH);
+        bind("not-plain", lines("backend", STRIP + " if { url_beg /v1/ }"), Rejects.BOTH);
+        String frontends = shared("rewrites", "default: back, " + lines("frontend", STRIP), Rejects.BOTH);
+
+        startWithFrontends(frontends);
+
+        verifyEntrances();
+    }
+
+    @Test
+    void ignoresRewriteOfBackendOnlyForTestsOfFrontend() throws Exception {
+        String strips = lines("backend", STRIP) + ", ";
+        String select = "use_backend denies if { path_beg /admin/ }";
+        bind("denies", strips + lines("frontend", DENY), Rejects.ESCAPING);
+        bind("auth", strips + lines("frontend", "acl a path_beg /admin/", "http-request auth if a"), Rejects.ESCAPING);
+        bind("regex", strips + lines("frontend", "http-request deny if { path_reg ^/admin/.* }"), Rejects.ESCAPING);
+        bind("segments", strips + lines("frontend", "http-request deny if { path_reg ^/[^/]+/admin }"), Rejects.BOTH);
+        bind("characters", strips + lines("frontend", "http-request deny if { path -m reg ^/../admin }"), Rejects.BOTH);
+        bind("selects-late", lines("frontend", select, CONDITIONAL_STRIP), Rejects.BOTH);
+        bind("acl-first", lines("frontend", "acl a path_beg /admin/", STRIP, "http-request deny if a"), Rejects.BOTH);
+        bind("front-strips", lines("frontend", CONDITIONAL_STRIP) + ", " + lines("backend", DENY), Rejects.BOTH);
+        route("plain", "slots: 2", Rejects.NONE);
+        String frontends = shared("selects", "default: plain, " + lines("frontend", select), Rejects.ESCAPING);
+
+        startWithFrontends(frontends);
+
+        verifyEntrances();
+    }
+
+    @Test
+    void ignoresNoRewriteIfRequestCanReachRuleWithoutItsGuards() throws Exception {
+        String select = "use_backend own if { hdr(own) -m found }";
+        bind("selects", lines("frontend", CONDITIONAL_STRIP, select), Rejects.BOTH);
+        bind("harmless", lines("frontend", CONDITIONAL_STRIP, "use_backend empty if FALSE"), Rejects.ESCAPING);
+        bind("strips", lines("backend", CONDITIONAL_STRIP), Rejects.ESCAPING);
+        route("denies", lines("backend", DENY), Rejects.ESCAPING);
+        String allow = lines("frontend", CONDITIONAL_STRIP, "http-request allow");
+        String frontends = shared("allows", "default: denies, " + allow, Rejects.BOTH)
+                + shared("diverts", "default: strips, " + lines("frontend", select), Rejects.BOTH);
+        Files.writeString(
+                directory.resolve("template"),
+                "defaults\n@defaults\nbackend empty\n mode http\nbackend own\n mode http\n " + DENY + "\n");
+
+        String text =
+                text(services.toString()).replace("frontends:\n", "  template: template\nfrontends:\n" + frontends);
         start(ConfigReader.parse(directory.resolve("in.yaml"), text));
 
         verifyEntrances();
+    }
+
+    @Test
+    void logsRuleThatRejectsEveryAmbiguousPathOnceForEachReading() throws Exception {
+        route("logged", lines("backend", STRIP, DENY), Rejects.BOTH);
+        Queue<String> messages = new ConcurrentLinkedQueue<>();
+        var appender = new AppenderBase<ILoggingEvent>() {
+            @Override
+            protected void append(ILoggingEvent event) {
+                messages.add(event.getFormattedMessage());
+            }
+        };
+        var logger = (Logger) LoggerFactory.getLogger(Configurations.class);
+        appender.start();
+        logger.addAppender(appender);
+        try {
+            start(config(services.toString()));
+            await().until(() -> isAccepted(entrances.getFirst(), "/"));
+            // This many instances need more slots, and thus another rendering.
+            for (int port = 20001; port <= 20040; port++) {
+                registry.put("web", "w" + port, "127.0.0.1", port);
+            }
+            await().until(() -> serving("logged").size() > 40);
+        } finally {
+            logger.detachAppender(appender);
+        }
+
+        // The logger is shared with concurrent tests.
+        assertThat(messages)
+                .filteredOn(message -> message.contains("services.logged"))
+                .singleElement(STRING)
+                .contains("allow_ambiguous_paths", DENY, STRIP);
     }
 
     @Test
@@ -166,6 +274,15 @@ final class PathRulesTest extends ControllerFixture {
                 .noneMatch(path -> isAccepted(site, path));
         assertThat("/@@view /users/%40bob /$batch /a/:admin/ /app;jsessionid=1 /a%3b /$metadata".split(" "))
                 .allMatch(path -> isAccepted(site, path));
+    }
+
+    private static String lines(String key, String... lines) {
+        return key + ": ['" + String.join("', '", lines) + "']";
+    }
+
+    private void startWithFrontends(String frontends) throws IOException {
+        String text = text(services.toString()).replace("frontends:\n", "frontends:\n" + frontends);
+        start(ConfigReader.parse(directory.resolve("in.yaml"), text));
     }
 
     private void bind(String key, String settings, Rejects rejects) {

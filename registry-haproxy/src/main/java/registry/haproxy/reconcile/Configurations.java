@@ -14,6 +14,8 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.DesiredState.View;
 import registry.haproxy.config.ConfigSource;
@@ -33,6 +35,8 @@ import registry.haproxy.render.Structure;
  * <p>Thread-safe. The reconciler's passes never take the lock, which is held during validations.
  */
 public final class Configurations {
+    private static final Logger log = LoggerFactory.getLogger(Configurations.class);
+
     private static final Duration LIST_TIMEOUT = Duration.ofSeconds(2);
 
     /**
@@ -139,8 +143,9 @@ public final class Configurations {
         PublishedServices before = accepted;
         boolean hasNewRule = before != null && !before.source().publish().containsAll(config.publish());
         String ruleError = hasNewRule ? file.ruleError() : null;
-        String error =
-                ruleError != null ? ruleError : ConfigRenderer.backupLimitError(PublishedServices.withExamples(config));
+        ControllerConfig examples = PublishedServices.withExamples(config);
+        ConfigRenderer.pathWarnings(examples).forEach(warning -> log.warn("{}", PublishedServices.nameRule(warning)));
+        String error = ruleError != null ? ruleError : ConfigRenderer.backupLimitError(examples);
         return new Reading(number, file, file.source().fingerprint(), restartKeys, error);
     }
 

@@ -200,6 +200,11 @@ public final class PublishedServices {
         return withPublished(baseConfig, examples, Map.of());
     }
 
+    /** Replaces the name of a service of {@link #withExamples} in a message with that of its rule. */
+    public static String nameRule(String message) {
+        return message.replaceFirst("services\\.\\S+:check-(\\d+)", "publish[$1]");
+    }
+
     /** Returns the matches in the order of {@code services}, which maps each name to its tags. */
     private static Set<Match> matches(ControllerConfig config, Map<String, List<String>> services) {
         Set<Match> matches = new LinkedHashSet<>();

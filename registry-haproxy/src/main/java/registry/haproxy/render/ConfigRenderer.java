@@ -81,6 +81,7 @@ public final class ConfigRenderer {
     private final String otherFiles;
     private final GlobalSection global;
     private final BackupLinks backups;
+    private final PathGuards guards;
     private final Frontends frontends;
 
     /** The user's settings for each service's backend. */
@@ -138,8 +139,8 @@ public final class ConfigRenderer {
             }
         });
         this.backups = new BackupLinks(config, global, this::section, this::check);
-        this.frontends = new Frontends(
-                config, global, new PathGuards(config, this::section), frontendDefaults, generated, quiet);
+        this.guards = new PathGuards(config, settings);
+        this.frontends = new Frontends(config, global, guards, frontendDefaults, generated, quiet);
     }
 
     /** Returns the user's settings for their own frontends and for those of the services. */
@@ -291,6 +292,13 @@ public final class ConfigRenderer {
                         renderer.backups,
                         new ConfigFile(config.haproxy())::runningVariables))
                 .orElse(null);
+    }
+
+    /** Returns a warning for each of the user's lines because of which HAProxy rejects every ambiguous path. */
+    public static List<String> pathWarnings(ControllerConfig config) {
+        var renderer = new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED);
+        renderer.frontends.render(new ConfigLines());
+        return renderer.guards.warnings();
     }
 
     /** Returns the settings of a service's backend. */

@@ -182,9 +182,8 @@ final class Frontends {
         if (settings.redirectHttps() != null) {
             rules.addAll(redirect(settings.redirectHttps()));
         }
-        if (!settings.allowAmbiguousPaths()) {
-            rules.addAll(guards.forLines(section(frontend.userLines())));
-        }
+        BackendSection section = section(frontend.userLines());
+        rules.addAll(guards.forLines(settings, section));
         out.addWithRules(
                 frontend.userLines().stream().filter(SELECTS_BACKEND.negate()).toList(), rules);
         // These rules follow the user's rules, which may rewrite the host or the path.
@@ -197,7 +196,8 @@ final class Frontends {
             unless = " unless { var(txn.route) -m found }";
         }
         String fallback = Objects.requireNonNullElse(settings.defaultService(), NO_ROUTE);
-        out.addAll(guards.forRoutes(settings, routedServices(settings), fallback, path -> lookups(settings, path)));
+        out.addAll(guards.forRoutes(
+                settings, section, routedServices(settings), fallback, path -> lookups(settings, path)));
         frontend.userLines().stream().filter(SELECTS_BACKEND).forEach(out::add);
         out.add("use_backend %[var(txn.route)] if { var(txn.route) -m found }");
         if (!hasUserDefault(settings)) {

@@ -1,6 +1,7 @@
 package registry.haproxy.render;
 
 import static java.util.function.Predicate.not;
+import static registry.haproxy.render.PathLine.firstRewrite;
 import static registry.haproxy.render.PathSpellings.DECODE;
 import static registry.haproxy.render.PathSpellings.HAS_MALFORMED_TARGET;
 import static registry.haproxy.render.PathSpellings.HAS_PARENT_SEGMENT;
@@ -12,14 +13,19 @@ import static registry.haproxy.render.PathSpellings.UNNORMALIZED;
 
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.FrontendConfig;
@@ -40,48 +46,112 @@ final class PathGuards {
 
     private static final String IS_ODD = "{ var(txn.path_odd) -m found }";
 
+    /**
+     * A regular expression that counts segments or characters, such as {@code ^/[^/]+/admin}. Neither
+     * {@code /./%61dmin} nor its normalized form matches that one, yet a backend that strips the first segment serves
+     * {@code /admin}.
+     */
+    private static final Predicate<String> COUNTS_POSITIONS = Pattern.compile(
+                    "(_reg|-m reg) (?:(?! }).)*?(\\[\\^|\\\\[DSW]|(?<![\\\\\\[])[.](?![*+]))")
+            .asPredicate();
+
     private final ControllerConfig config;
-    private final Function<ServiceConfig, BackendSection> sections;
+    private final Map<String, BackendSection> sections = new HashMap<>();
     private final Map<String, ServiceConfig> services = new LinkedHashMap<>();
+    private final Set<String> warnings = new LinkedHashSet<>();
 
     /**
      * Creates the guards of a configuration.
      *
-     * @param sections returns the user's settings for a service's backend
+     * @param settings the user's settings for every backend, including those without a service, by name
      */
-    PathGuards(ControllerConfig config, Function<ServiceConfig, BackendSection> sections) {
+    PathGuards(ControllerConfig config, Map<String, String> settings) {
         this.config = config;
-        this.sections = sections;
+        settings.forEach((name, text) -> sections.put(name, BackendSection.of(text)));
         config.services().forEach(service -> services.put(service.key(), service));
     }
 
+    /** Returns a warning for each line because of which the rules returned so far reject every ambiguous spelling. */
+    List<String> warnings() {
+        return List.copyOf(warnings);
+    }
+
     /**
-     * Returns the rules that protect a frontend's own lines, and those of the backends that these lines select. They
-     * must precede the user's rules.
+     * Returns the rules that protect a shared frontend's own lines, and those of the backends that these lines select.
+     * They must precede the user's rules.
      */
-    List<String> forLines(BackendSection frontend) {
-        return forLines(lines(frontend).toList());
+    List<String> forLines(FrontendConfig frontend, BackendSection section) {
+        return frontend.allowAmbiguousPaths()
+                ? List.of()
+                : forLines("frontends." + frontend.key(), section, null, reachesUnguardedTest(frontend, section));
     }
 
     /** Returns the rules of {@link #forLines} for the frontend of a service. */
-    List<String> forService(String key, BackendSection frontend) {
+    List<String> forService(String key, BackendSection section) {
         ServiceConfig service = Objects.requireNonNull(services.get(key));
         return service.mode() != Mode.HTTP || service.allowAmbiguousPaths()
                 ? List.of()
-                : forLines(Stream.concat(lines(frontend), Stream.of("default_backend " + key))
-                        .toList());
+                : forLines(settingOf(service), section, key, selectsUnguardedTest(section));
     }
 
-    private List<String> forLines(List<String> own) {
-        List<String> selections =
-                own.stream().filter(line -> line.contains("_backend ")).toList();
-        boolean isComputed = selections.stream().anyMatch(line -> line.matches("use_backend \\S*%.*"));
-        Stream<String> backends = (isComputed
-                        ? config.services().stream()
-                        : selections.stream().map(line -> services.get(line.split(" ")[1].replaceAll("[\"']", ""))))
+    /**
+     * Every rewrite counts for every test, except in two cases. The inline condition of a rewrite runs before it, and
+     * the frontend's tests run before any backend's rewrite.
+     *
+     * @param isStrict whether to make neither exception
+     */
+    private List<String> forLines(
+            String setting, BackendSection frontend, @Nullable String fallback, boolean isStrict) {
+        List<String> own = lines(frontend);
+        List<List<String>> backends = Stream.concat(selectedBackends(frontend), Stream.ofNullable(fallback))
+                .map(services::get)
                 .filter(Objects::nonNull)
-                .flatMap(this::backendLines);
-        return rules(PathTests.of(Stream.concat(own.stream(), backends).toList()), "");
+                .map(this::backendLines)
+                .toList();
+        String ownRewrite = firstRewrite(own);
+        String backendRewrite =
+                firstRewrite(backends.stream().flatMap(List::stream).toList());
+        String anyRewrite = ownRewrite != null ? ownRewrite : backendRewrite;
+
+        // The rules of a defaults section run before the guards.
+        boolean exemptsFirst = !isStrict && firstRewrite(frontend.inherited()) == null;
+        List<PathLine> lines = new ArrayList<>();
+        for (PathLine line : PathLine.of(own, ownRewrite, exemptsFirst)) {
+            boolean countsBackends = backendRewrite != null && (isStrict || COUNTS_POSITIONS.test(line.text()));
+            lines.add(countsBackends ? new PathLine(line.text(), backendRewrite) : line);
+        }
+        backends.forEach(each -> lines.addAll(PathLine.of(each, anyRewrite, !isStrict && ownRewrite == null)));
+        return rules(testsOf(setting, lines), "");
+    }
+
+    /** Returns the names of the backends that a frontend's own lines can select. */
+    private Stream<String> selectedBackends(BackendSection frontend) {
+        List<String> selections = lines(frontend).stream()
+                .filter(line -> line.contains("_backend "))
+                .toList();
+        return selections.stream().anyMatch(line -> line.matches("use_backend \\S*%.*"))
+                ? Stream.concat(services.keySet().stream(), sections.keySet().stream())
+                        .distinct()
+                : selections.stream().map(line -> line.split(" ")[1].replaceAll("[\"']", ""));
+    }
+
+    /**
+     * Returns whether a frontend selects a backend that tests the path but has no service, and thus no guards of its
+     * own. Only the rejection of every ambiguous spelling protects such a test.
+     */
+    private boolean selectsUnguardedTest(BackendSection frontend) {
+        return selectedBackends(frontend).filter(not(services::containsKey)).anyMatch(name -> hasTest(lines(name)));
+    }
+
+    /** Also covers the default service, to which {@code allow} sends a request past the rules of {@link #forRoutes}. */
+    private boolean reachesUnguardedTest(FrontendConfig frontend, BackendSection section) {
+        ServiceConfig fallback = services.get(frontend.defaultService());
+        return selectsUnguardedTest(section)
+                || (fallback != null && section.has("http-request allow") && hasTest(backendLines(fallback)));
+    }
+
+    private static boolean hasTest(List<String> lines) {
+        return !PathTests.of(PathLine.of(lines, null, false)).isEmpty();
     }
 
     /**
@@ -94,6 +164,7 @@ final class PathGuards {
      */
     List<String> forRoutes(
             FrontendConfig frontend,
+            BackendSection section,
             List<ServiceConfig> routed,
             String fallback,
             Function<String, List<String>> lookups) {
@@ -118,12 +189,11 @@ final class PathGuards {
             }
         }
         if (!frontend.allowAmbiguousPaths()) {
+            boolean exemptsFirst = firstRewrite(lines(section)) == null && !selectsUnguardedTest(section);
             // The services of a publish rule have the same tests, and share one set of rules.
             routed.stream()
                     .collect(Collectors.groupingBy(
-                            service -> PathTests.of(backendLines(service).toList()),
-                            LinkedHashMap::new,
-                            Collectors.toList()))
+                            service -> routedTests(service, exemptsFirst), LinkedHashMap::new, Collectors.toList()))
                     .forEach((tests, group) -> {
                         if (!tests.isEmpty()) {
                             String acl = "registry-paths:" + group.getFirst().key();
@@ -148,17 +218,52 @@ final class PathGuards {
     }
 
     /** Returns the user's lines for the backends of a service and of its backups, except those that have opted out. */
-    private Stream<String> backendLines(ServiceConfig service) {
+    private List<String> backendLines(ServiceConfig service) {
         if (service.allowAmbiguousPaths()) {
-            return Stream.empty();
+            return List.of();
         }
-        Stream<ServiceConfig> backup =
-                Stream.ofNullable(services.get(service.failover().standby()));
-        return Stream.concat(lines(sections.apply(service)), backup.flatMap(this::backendLines));
+        List<String> lines = new ArrayList<>(lines(service.key()));
+        ServiceConfig backup = services.get(service.failover().standby());
+        if (backup != null) {
+            lines.addAll(backendLines(backup));
+        }
+        return lines;
     }
 
-    private static Stream<String> lines(BackendSection section) {
-        return Stream.concat(section.inherited().stream(), section.declared().stream());
+    private List<String> lines(String backend) {
+        BackendSection section = sections.get(backend);
+        return section == null ? List.of() : lines(section);
+    }
+
+    private static List<String> lines(BackendSection section) {
+        return Stream.concat(section.inherited().stream(), section.declared().stream())
+                .toList();
+    }
+
+    private PathTests routedTests(ServiceConfig service, boolean exemptsFirst) {
+        List<String> lines = backendLines(service);
+        return testsOf(settingOf(service), PathLine.of(lines, firstRewrite(lines), exemptsFirst));
+    }
+
+    /**
+     * Finds the tests in lines, and records their {@link #warnings}.
+     *
+     * @param setting the entry of the configuration file on which {@code allow_ambiguous_paths} lifts their guards
+     */
+    private PathTests testsOf(String setting, List<PathLine> lines) {
+        for (PathLine line : lines) {
+            if (PathTests.of(List.of(line)).hasOther()) {
+                String rewrite = line.rewrite() == null ? "" : " rewrite=\"" + line.rewrite() + "\"";
+                warnings.add("every ambiguous path, such as one with // or %2F, gets status 400 to protect a rule; "
+                        + "if no access control depends on the path, set allow_ambiguous_paths: "
+                        + "entry=%s rule=\"%s\"%s".formatted(setting, line.text(), rewrite));
+            }
+        }
+        return PathTests.of(lines);
+    }
+
+    private static String settingOf(ServiceConfig service) {
+        return "services." + service.key();
     }
 
     /**

@@ -2,7 +2,6 @@ package registry.haproxy.render;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -28,10 +27,6 @@ record PathTests(List<Plain> plain, boolean hasOther, List<PathLiteral> literals
     private static final Pattern PLAIN_ARGUMENTS =
             Pattern.compile("(?!.*(#|\".*\\$[{\\w]))( -i)?(?<method> -m \\w+)?( -i)?( [^-% ][^% ]*){1,20}");
 
-    private static final Predicate<String> REWRITES_PATH = Pattern.compile(
-                    "http-request ((set|replace)-(path|pathq|uri)|normalize-uri|lua\\.\\S+)( .*)?")
-            .asMatchPredicate();
-
     /**
      * A plain test.
      *
@@ -40,14 +35,13 @@ record PathTests(List<Plain> plain, boolean hasOther, List<PathLiteral> literals
      */
     record Plain(String original, String arguments) {}
 
-    /** Finds the tests in lines that have no comments, and single spaces between words. */
-    static PathTests of(List<String> lines) {
-        boolean isRewritten = lines.stream().anyMatch(REWRITES_PATH);
+    static PathTests of(List<PathLine> lines) {
         List<Plain> plain = new ArrayList<>();
         List<PathLiteral> literals = new ArrayList<>();
         boolean hasOther = false;
-        for (String line : lines) {
-            Matcher test = TEST.matcher(line);
+        for (PathLine line : lines) {
+            boolean isRewritten = line.rewrite() != null;
+            Matcher test = TEST.matcher(line.text());
             while (test.find()) {
                 String fetch = test.group("fetch");
                 String arguments = test.group("arguments");
@@ -57,16 +51,15 @@ record PathTests(List<Plain> plain, boolean hasOther, List<PathLiteral> literals
                 if (isCondition && (isRewritten || !isPlain)) {
                     literals.addAll(PathLiteral.of(fetch + arguments, isRewritten));
                 }
+                hasOther |= isRewritten || !isPlain;
                 if (!isPlain) {
-                    hasOther = true;
                     continue;
                 }
                 String method = " -m " + (fetch.equals("path") ? "str" : test.group("suffix"));
                 plain.add(new Plain(fetch + arguments, (parsed.group("method") == null ? method : "") + arguments));
             }
         }
-        return new PathTests(
-                plain.stream().distinct().toList(), hasOther || (isRewritten && !plain.isEmpty()), literals);
+        return new PathTests(plain.stream().distinct().toList(), hasOther, literals);
     }
 
     boolean isEmpty() {
