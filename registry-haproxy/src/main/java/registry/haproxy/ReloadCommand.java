@@ -8,15 +8,17 @@ import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 import registry.common.cli.Flags;
 import registry.common.os.Signal;
+import registry.common.os.TextFiles;
 import registry.common.task.Clock;
-import registry.haproxy.config.ConfigSource;
+import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.InvalidConfigException;
+import registry.haproxy.config.WorkerUser;
 import registry.haproxy.status.EditVerdict;
 
 /** The {@code reload} command, which makes the controller read its file again and waits for the {@link EditVerdict}. */
@@ -32,20 +34,22 @@ final class ReloadCommand {
     private ReloadCommand() {}
 
     static int run(Flags flags) throws IOException, InterruptedException {
+        Path file = CommonFlags.configFile(flags);
         ControllerConfig config;
         try {
             config = CommonFlags.readConfig(flags);
             SocketPaths.validateGenerated(config);
         } catch (InvalidConfigException e) {
-            reportInvalid(CommonFlags.configFile(flags));
+            reportInvalid(file);
             throw e;
         }
-        EditVerdict verdict = reload(config.dataDir(), ConfigSource.of(config).fingerprint());
+        ControllerConfig written = ConfigReader.parse(file, TextFiles.read(file));
+        EditVerdict verdict = reload(config.dataDir(), WorkerUser.fingerprints(written)::contains);
         if (!verdict.live()) {
-            System.err.println(CommonFlags.configFile(flags) + ": " + verdict.reason());
+            System.err.println(file + ": " + verdict.reason());
             return ExitCode.FAILURE;
         }
-        System.out.println(CommonFlags.configFile(flags) + " is in effect");
+        System.out.println(file + " is in effect");
         return 0;
     }
 
@@ -57,15 +61,15 @@ final class ReloadCommand {
             Path dataDir = file.resolveSibling(setting.find() ? setting.group(1) : "/var/lib/registry-haproxy");
             EditVerdict last = EditVerdict.read(dataDir);
             if (last != null && HaproxyController.isController(last.pid(), dataDir)) {
-                reload(dataDir, null);
+                reload(dataDir, _ -> true);
             }
         } catch (IOException | InvalidPathException e) {
             // The error in the file is the one to print.
         }
     }
 
-    /** Signals the controller, and returns its verdict on the file with this fingerprint, or on any if it is null. */
-    private static EditVerdict reload(Path dataDir, @Nullable String fingerprint)
+    /** Signals the controller, and returns its verdict on a file that is invalid or has an expected fingerprint. */
+    private static EditVerdict reload(Path dataDir, Predicate<String> isExpected)
             throws IOException, InterruptedException {
         EditVerdict before = null;
         long deadline = Clock.SYSTEM.nanos() + TIMEOUT.toNanos();
@@ -74,9 +78,7 @@ final class ReloadCommand {
             if (verdict != null
                     && before != null
                     && (verdict.pid() != before.pid() || verdict.reading() > before.reading())
-                    && (fingerprint == null
-                            || verdict.fingerprint() == null
-                            || fingerprint.equals(verdict.fingerprint()))
+                    && (verdict.fingerprint() == null || isExpected.test(verdict.fingerprint()))
                     && (verdict.live() || verdict.reason() != null)) {
                 return verdict;
             } else if (verdict != null && before == null && HaproxyController.isController(verdict.pid(), dataDir)) {

@@ -127,6 +127,22 @@ class DistributionHaproxyIT {
     }
 
     @Test
+    void rootReloadsUnprivilegedController() throws Exception {
+        sh("chmod 1777 /tmp");
+        sh("chown haproxy /etc/haproxy /etc/haproxy/haproxy.cfg; install -d -o haproxy /var/lib/registry-haproxy");
+        configure("services: {web: {bind: ':8080'}}");
+        // The capability lets that user read the distribution wherever it was built.
+        start("setpriv --reuid haproxy --regid haproxy --clear-groups --inh-caps +dac_read_search "
+                + "--ambient-caps +dac_read_search " + controller("run -exec"));
+        awaitSite(8080);
+
+        configure("services: {web: {bind: ':8081'}}");
+
+        assertThat(sh(controller("reload"))).contains("is in effect");
+        awaitSite(8081);
+    }
+
+    @Test
     void warnsIfLineKeepsWorkersAsRootWithoutExplicitUser() throws Exception {
         for (String global : List.of("external-check", "external-check, user root", "nbthread 1")) {
             configure("{services: {web: {bind: ':80'}}, haproxy: {global: [%s]}}".formatted(global));

@@ -29,7 +29,7 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
  * the file that replaces it does too. HAProxy cannot start if it cannot switch to that user, so the default applies
  * only where that is known to work.
  */
-final class WorkerUser {
+public final class WorkerUser {
     private static final Logger log = LoggerFactory.getLogger(WorkerUser.class);
 
     private static final String NAME = "haproxy";
@@ -71,7 +71,24 @@ final class WorkerUser {
                     + "add \"user haproxy\" and \"group haproxy\", or \"user root\", to haproxy.global");
             return config;
         }
-        List<String> extended = new ArrayList<>(generated.global());
+        return addUser(config);
+    }
+
+    /**
+     * Returns the fingerprints that a controller can compute for a file. Whether it adds the default depends on its
+     * privileges, which can differ from those of this process.
+     *
+     * @param written the result of {@link ConfigReader#parse}, which lacks the default
+     */
+    public static List<String> fingerprints(ControllerConfig written) {
+        return Stream.of(written, addUser(written))
+                .map(config -> ConfigSource.of(config).fingerprint())
+                .toList();
+    }
+
+    private static ControllerConfig addUser(ControllerConfig config) {
+        List<String> extended = new ArrayList<>(config.haproxy().generated().global());
+        BackendSection global = lines(extended.stream());
         extended.add("user " + NAME);
         if (!global.has("group") && !global.has("gid")) {
             extended.add("group " + NAME);
