@@ -18,7 +18,6 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.DesiredState.View;
-import registry.haproxy.config.ConfigSource;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.Memoized;
@@ -93,17 +92,13 @@ public final class Configurations {
         this.desired = desired;
         this.onChange = onChange;
         accepted = running == null ? null : restore(running, config);
-        PublishedServices previous = Objects.requireNonNullElseGet(
-                accepted,
-                () -> new PublishedServices(config, running == null ? List.of() : running.services(), desired));
+        PublishedServices previous =
+                Objects.requireNonNullElseGet(accepted, () -> new PublishedServices(config, List.of(), desired));
         reading = read(0, config, previous.edited(config, listServices(config, previous)), List.of());
     }
 
-    private @Nullable PublishedServices restore(Structure running, ControllerConfig file) {
-        ConfigSource source = running.source();
-        return source == null
-                ? null
-                : new PublishedServices(source.completedBy(file), running.services(), desired).asRunning();
+    private PublishedServices restore(Structure running, ControllerConfig file) {
+        return new PublishedServices(running.source().completedBy(file), running.services(), desired).asRunning();
     }
 
     /**

@@ -14,7 +14,6 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.haproxy.config.ConfigReader;
-import registry.haproxy.config.ConfigSource;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.StoredJson;
 import registry.haproxy.reload.ConfigWriter;
@@ -151,9 +150,7 @@ class PlanTest extends PlanSimulation {
                   web: {backup: dc2, split: [{percent: 5, tags: canary}], server_tls: {ca: ca.pem}, on_empty: keep}
                 publish: [{tag: t, frontend: g, host: "{name}.org", slots: 4, check: {path: /x}}]
                 """);
-        Structure structure = new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED)
-                .structure(Map.of())
-                .withSource(ConfigSource.of(config));
+        Structure structure = new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED).structure(Map.of());
         Path file = directory.resolve("structure.json");
 
         StoredJson.writePrivate(file, structure);
