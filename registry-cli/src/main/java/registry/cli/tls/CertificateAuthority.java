@@ -113,7 +113,7 @@ record CertificateAuthority(PrivateKeyEntry keyEntry, Path directory) {
                 SUBJECT_ALT_NAME_OID + "="
                         + HexFormat.of().formatHex(Der.element(Der.SEQUENCE, alternatives.toByteArray())));
         Optional<String> violation = NameConstraints.findViolation(
-                List.of((X509Certificate) keyEntry.getCertificate()), (X509Certificate) issued.getCertificate());
+                (X509Certificate) keyEntry.getCertificate(), (X509Certificate) issued.getCertificate());
         if (violation.isPresent()) {
             throw new CommandException(
                     "Peers would reject the certificate: " + violation.get() + ". Omit that name, or use another CA");

@@ -198,6 +198,10 @@ public final class ClientTls {
                                     + "and the start date of the agent's certificate")
                             .formatted(e.getMessage());
                 }
+                case CertPathValidatorException e
+                when NameConstraints.isViolation(e) -> {
+                    return "x509: %s; issue the certificate without that name".formatted(NameConstraints.describe(e));
+                }
                 case CertPathBuilderException e -> error = unknownAuthority();
                 case CertPathValidatorException e -> error = unknownAuthority();
                 case CertificateException e ->

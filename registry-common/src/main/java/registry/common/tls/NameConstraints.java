@@ -7,6 +7,7 @@ import java.security.cert.CertPathValidatorException;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateParsingException;
 import java.security.cert.PKIXCertPathChecker;
+import java.security.cert.PKIXReason;
 import java.security.cert.X509CertSelector;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
@@ -16,6 +17,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,8 +32,9 @@ public final class NameConstraints extends PKIXCertPathChecker {
     private static final int IP_ADDRESS = 7;
     private static final int IA5_STRING = 0x16;
 
+    /** Excludes IPv4 addresses, which the JDK never matches against the common name. */
     private static final Pattern HOST_AS_COMMON_NAME =
-            Pattern.compile("(?:^|[,+])CN=([\\w*-]+(?:\\.[\\w*-]+)+)(?=$|[,+])");
+            Pattern.compile("(?:^|[,+])CN=(?![\\d.]+(?:$|[,+]))([\\w*-]+(?:\\.[\\w*-]+)+)(?=$|[,+])");
 
     private final List<X509Certificate> trusted;
     private final boolean checksCommonName;
@@ -53,9 +56,56 @@ public final class NameConstraints extends PKIXCertPathChecker {
         return authority.getExtensionValue(OID) != null;
     }
 
-    /** Returns an error that names the violation, unless one of the CAs permits all subject alternative names. */
-    public static Optional<String> findViolation(List<X509Certificate> authorities, X509Certificate certificate) {
-        return findViolation(authorities, certificate, /* checksCommonName= */ false);
+    /** Returns an error that names the violation, unless the CA permits all subject alternative names. */
+    public static Optional<String> findViolation(X509Certificate authority, X509Certificate certificate) {
+        return findViolation(List.of(authority), certificate, /* checksCommonName= */ false);
+    }
+
+    /**
+     * Returns an error that names a violation, if every path from a chain's first certificate to a trusted CA has one.
+     */
+    static Optional<String> findViolationInChain(List<X509Certificate> chain, List<X509Certificate> trusted) {
+        List<X509Certificate> issuers =
+                Stream.concat(trusted.stream(), chain.stream()).distinct().toList();
+        List<Optional<String>> violations = completePaths(List.of(chain.getFirst()), issuers, trusted)
+                .map(NameConstraints::findViolationOnPath)
+                .toList();
+        return violations.isEmpty() || violations.contains(Optional.empty()) ? Optional.empty() : violations.getFirst();
+    }
+
+    /** Returns each continuation of a path up to the first trusted CA. */
+    private static Stream<List<X509Certificate>> completePaths(
+            List<X509Certificate> path, List<X509Certificate> issuers, List<X509Certificate> trusted) {
+        if (trusted.contains(path.getLast())) {
+            return Stream.of(path);
+        }
+        return issuersOf(path.getLast(), issuers).stream()
+                .filter(issuer -> !path.contains(issuer))
+                .map(issuer -> Stream.concat(path.stream(), Stream.of(issuer)).toList())
+                .flatMap(longer -> completePaths(longer, issuers, trusted));
+    }
+
+    /** Checks each certificate of a path against the CAs that follow it. */
+    private static Optional<String> findViolationOnPath(List<? extends Certificate> path) {
+        for (int i = 0; i < path.size(); i++) {
+            for (Certificate authority : path.subList(i + 1, path.size())) {
+                Optional<String> violation = findViolation((X509Certificate) authority, (X509Certificate) path.get(i));
+                if (violation.isPresent()) {
+                    return violation;
+                }
+            }
+        }
+        return Optional.empty();
+    }
+
+    public static boolean isViolation(CertPathValidatorException failure) {
+        return failure.getReason() == PKIXReason.INVALID_NAME;
+    }
+
+    /** Describes a {@link #isViolation violation}. For an intermediate CA, the JDK's message omits the name. */
+    public static String describe(CertPathValidatorException violation) {
+        return findViolationOnPath(violation.getCertPath().getCertificates())
+                .orElse(String.valueOf(violation.getMessage()));
     }
 
     private static Optional<String> findViolation(
@@ -149,12 +199,12 @@ public final class NameConstraints extends PKIXCertPathChecker {
         }
         Optional<String> violation = findViolation(roots, certificate, checksCommonName);
         if (violation.isPresent()) {
-            throw new CertPathValidatorException(violation.get());
+            throw new CertPathValidatorException(violation.get(), null, null, -1, PKIXReason.INVALID_NAME);
         }
     }
 
     /** Returns the CAs that have signed a certificate. Several versions of a CA can have the same key. */
-    static List<X509Certificate> issuersOf(X509Certificate certificate, List<X509Certificate> authorities) {
+    private static List<X509Certificate> issuersOf(X509Certificate certificate, List<X509Certificate> authorities) {
         var issuers = new ArrayList<X509Certificate>();
         for (X509Certificate authority : authorities) {
             if (authority.getSubjectX500Principal().equals(certificate.getIssuerX500Principal())) {

@@ -173,21 +173,20 @@ public record TlsFiles(
     }
 
     /**
-     * Returns an error message if the name constraints of the trusted CAs exclude the local certificate.
+     * Returns an error message if the name constraints of a CA exclude the local certificate or its issuers.
      *
      * @throws IOException if a file is invalid
      */
     public Optional<String> findConstraintViolation() throws IOException {
-        List<X509Certificate> authorities = authorities();
-        if (certificate == null || key == null || authorities.stream().noneMatch(NameConstraints::isConstrained)) {
+        if (certificate == null || key == null) {
             return Optional.empty();
         }
         try {
-            Certificate[] chain = loadKeyPair(certificate, key).getCertificateChain();
-            List<X509Certificate> roots = Stream.of(chain)
-                    .flatMap(each -> NameConstraints.issuersOf((X509Certificate) each, authorities).stream())
+            List<X509Certificate> chain = Stream.of(
+                            loadKeyPair(certificate, key).getCertificateChain())
+                    .map(X509Certificate.class::cast)
                     .toList();
-            return NameConstraints.findViolation(roots, (X509Certificate) chain[0])
+            return NameConstraints.findViolationInChain(chain, authorities())
                     .map(violation -> certificate + ": " + violation);
         } catch (GeneralSecurityException e) {
             throw new IOException(certificate + ": " + e.getMessage(), e);

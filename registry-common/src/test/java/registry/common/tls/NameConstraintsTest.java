@@ -2,8 +2,10 @@ package registry.common.tls;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchIOException;
 
 import java.io.IOException;
+import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import javax.net.ssl.SSLEngine;
@@ -14,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.testsupport.OpenSsl;
 
 /** Tests handshakes with peers whose root CA has name constraints. */
@@ -34,7 +37,9 @@ class NameConstraintsTest {
                 OpenSsl.CA,
                 "nameConstraints=critical,permitted;DNS:consul,permitted;IP:10.0.0.0/255.0.0.0,excluded;DNS:dc9.consul");
         openSsl.issue("middle", "root", "/CN=ca.example.com", OpenSsl.CA);
+        openSsl.issue("misnamed", "root", "/CN=Misnamed", OpenSsl.CA, "subjectAltName=DNS:pki-int");
         openSsl.issue("free", "free", "/CN=Free", OpenSsl.CA);
+        openSsl.issue("narrow", "free", "/CN=Narrow", OpenSsl.CA, "nameConstraints=critical,permitted;DNS:consul");
         openSsl.issue("dotted", "dotted", "/CN=Dotted", OpenSsl.CA, "nameConstraints=critical,permitted;DNS:.consul");
         // This CA permits the empty DNS name.
         openSsl.issue("blank", "blank", "/CN=Blank", OpenSsl.CA, "nameConstraints=critical,DER:3006a00430028200");
@@ -47,6 +52,8 @@ class NameConstraintsTest {
                 "root   | a           | DNS:server.dc1.consul,IP:10.1.2.3 |",
                 "middle | a.example   | DNS:*.eu_west.CONSUL              |",
                 "root   | alice       | email:alice@example.com           |",
+                "root   | 10.1.2.3    | IP:10.1.2.3                       |",
+                "narrow | a           | DNS:a.consul                      |",
                 "free   | a           | DNS:example.com                   |",
                 "dotted | a           | DNS:a.consul,IP:127.0.0.1         |",
                 "blank  | a           | DNS:example.com                   |",
@@ -54,6 +61,8 @@ class NameConstraintsTest {
                 "middle | a           | DNS:notconsul                     | notconsul",
                 "root   | a           | DNS:server.dc9.consul             | server.dc9.consul",
                 "root   | a           | DNS:a.consul,IP:192.0.2.1         | 192.0.2.1",
+                "root   | 192.0.2.1   | IP:192.0.2.1                      | 192.0.2.1",
+                "misnamed | a         | DNS:a.consul                      | pki-int",
                 "dotted | a           | DNS:example.com                   | example.com",
             })
     void acceptsOnlyNamesThatTheRootPermits(String issuer, String commonName, String names, String rejected)
@@ -81,6 +90,30 @@ class NameConstraintsTest {
         assertThat(files.findConstraintViolation()).isEmpty();
         assertThatThrownBy(() -> handshake(files, TlsFiles.Trust.CA_OR_SYSTEM, TlsFiles.Trust.ANY))
                 .hasMessageContaining("do not permit the name jane.doe");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"root", "narrow"})
+    void commandAndValidationNameTheRejectedName(String issuer) throws IOException {
+        TlsFiles files = issue(issuer, "a", "DNS:a.consul,DNS:example.com");
+        String error = "do not permit the name example.com";
+
+        IOException failure = catchIOException(() -> handshake(files, TlsFiles.Trust.CA_OR_SYSTEM, TlsFiles.Trust.ANY));
+
+        assertThat(ClientTls.DEFAULT.explain(failure, URI.create("https://a.consul")))
+                .hasMessageContaining(error);
+        assertThat(files.findConstraintViolation().orElseThrow()).contains(error);
+    }
+
+    /** A peer that trusts the intermediate CA does not look at the root. */
+    @Test
+    void validationEndsAtTheFirstTrustedCa() throws IOException {
+        TlsFiles issued = issue("misnamed", "a", "DNS:example.com");
+        var ca = new TlsFile("ca_file", openSsl.concatenate("ca.pem", "root misnamed"));
+        var files = new TlsFiles(ca, issued.certificate(), issued.key());
+
+        handshake(files, TlsFiles.Trust.CA, TlsFiles.Trust.CA);
+        assertThat(files.findConstraintViolation()).isEmpty();
     }
 
     private static TlsFiles issue(String issuer, String commonName, String names) throws IOException {

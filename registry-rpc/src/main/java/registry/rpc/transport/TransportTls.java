@@ -6,6 +6,7 @@ import java.io.OutputStream;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.security.cert.CertPathBuilderException;
+import java.security.cert.CertPathValidatorException;
 import java.security.cert.CertificateExpiredException;
 import java.security.cert.CertificateNotYetValidException;
 import java.security.cert.X509Certificate;
@@ -24,6 +25,7 @@ import registry.common.encryption.HandshakeRejectedException;
 import registry.common.encryption.Keyring;
 import registry.common.tls.CertificateNames;
 import registry.common.tls.CipherSuites;
+import registry.common.tls.NameConstraints;
 import registry.common.tls.TlsError;
 import registry.common.tls.TlsFile;
 import registry.common.tls.TlsFiles;
@@ -245,6 +247,8 @@ public final class TransportTls {
                 case CertificateExpiredException e -> "has expired: " + message;
                 case CertificateNotYetValidException e -> "is not valid yet: " + message;
                 case CertPathBuilderException e -> "is not signed by a CA in " + config().caPath();
+                case CertPathValidatorException e
+                when NameConstraints.isViolation(e) -> "is invalid: " + NameConstraints.describe(e);
                 default -> "";
             };
             reason = problem.isEmpty() ? reason : "the peer's certificate " + problem;
