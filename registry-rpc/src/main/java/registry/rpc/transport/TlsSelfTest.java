@@ -33,6 +33,8 @@ public final class TlsSelfTest {
      *   <li>The new certificate is not valid yet, because this host's clock may be behind.
      * </ul>
      *
+     * <p>If a server's certificate in use excludes clientAuth, the new one is tested only as a server certificate.
+     *
      * @throws IOException if a file is invalid, or if peers with the same settings would reject the certificate
      */
     public static void beforeReload(TlsFiles.Loaded inUse, TransportTls.Config next, boolean isServer)
@@ -50,10 +52,12 @@ public final class TlsSelfTest {
             return;
         }
         try {
-            if (isServer) {
+            if (!isServer) {
+                asClient(next);
+            } else if (mayIdentifyClient(inUse)) {
                 asServer(next);
             } else {
-                asClient(next);
+                asServer(withVerification(next, /* verifyIncoming= */ false, next.serverName()));
             }
         } catch (IOException e) {
             throw new IOException(describeRejection(next, loaded, "other nodes would", e), e);
@@ -99,18 +103,23 @@ public final class TlsSelfTest {
      * {@link #asServer}.
      */
     public static void asClient(TransportTls.Config config) throws IOException {
-        var mutual = new TransportTls.Config(
+        TransportTls.Config mutual = withVerification(config, /* verifyIncoming= */ true, /* serverName= */ "");
+        // The listener has to borrow the client's certificate, so the dialer does not verify it.
+        handshake(new TransportTls(mutual, TlsFiles.Trust.ANY), new TransportTls(mutual, TlsFiles.Trust.CA));
+    }
+
+    private static TransportTls.Config withVerification(
+            TransportTls.Config config, boolean verifyIncoming, String serverName) {
+        return new TransportTls.Config(
                 config.ca(),
                 config.certificate(),
                 config.key(),
-                /* verifyIncoming= */ true,
+                verifyIncoming,
                 /* allowAgents= */ false,
                 /* verifyOutgoing= */ true,
-                /* serverName= */ "",
+                serverName,
                 config.onlyTls13(),
                 config.cipherSuites());
-        // The listener has to borrow the client's certificate, so the dialer does not verify it.
-        handshake(new TransportTls(mutual, TlsFiles.Trust.ANY), new TransportTls(mutual, TlsFiles.Trust.CA));
     }
 
     private static void handshake(TransportTls dialer, TransportTls listener) throws IOException {

@@ -38,6 +38,9 @@ class TlsSelfTestTest {
         openSsl.issue("client", "old", "/CN=f", "extendedKeyUsage=clientAuth");
         openSsl.issue("unnamed", "old", "/CN=g", "subjectAltName=DNS:client.dc1.consul");
         openSsl.issue("https", "old", "/CN=h", name, "extendedKeyUsage=serverAuth");
+        openSsl.issue("https2", "old", "/CN=i", name, "extendedKeyUsage=serverAuth");
+        openSsl.issue("httpsRotated", "new", "/CN=j", name, "extendedKeyUsage=serverAuth");
+        openSsl.issue("httpsUnnamed", "old", "/CN=k", "extendedKeyUsage=serverAuth");
     }
 
     /** Returns the settings for the names of a CA file and a certificate, which are separated by a space. */
@@ -66,6 +69,12 @@ class TlsSelfTestTest {
             server | true     | old server   | old https     | reject this certificate
             server | false    | old server   | old rotated   |
             server | true     | old https    | old https     |
+            # The certificate in use lacks clientAuth
+            server | true     | old https    | old https2    |
+            server | true     | old https    | old renewed   |
+            server | true     | old https    | old client    | reject this certificate
+            server | true     | old https    | old httpsRotated | does not lead to a CA
+            server | true     | old https    | old httpsUnnamed | not valid for server.dc1.consul
             # The rounds of a CA rotation, and the last one too early
             server | true     | old server   | both server   |
             server | true     | both server  | both rotated  |
