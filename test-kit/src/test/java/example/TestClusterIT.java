@@ -476,6 +476,27 @@ class TestClusterIT {
     }
 
     @Test
+    void resetKeepsAgentTokens(@TempDir Path directory) throws Exception {
+        Path config = Files.writeString(directory.resolve("web.hcl"), """
+                acl { enabled = true default_policy = "deny" }
+                service { name = "web" }
+                """);
+        try (TestCluster plain = TestCluster.of(1, "-clients=0", "-config=" + config)) {
+            Agent server = plain.start().awaitLeader();
+            String body = "{\"Token\": \"" + plain.token() + "\"}";
+            assertEquals(
+                    200,
+                    send(server, "PUT", "agent/token/default?token=" + plain.token(), body)
+                            .statusCode());
+
+            plain.reset();
+
+            assertEquals(200, send(server, "PUT", "kv/color", "blue").statusCode());
+            assertTrue(send(server, "GET", "agent/services", "").body().contains("web"));
+        }
+    }
+
+    @Test
     void reportsOutputOfCommandThatFailsToStart() {
         String[] command = {"sh", "-c", "printf 'no %s\\n' engine >&2"};
         assertFails(IllegalStateException.class, "no engine", TestCluster.ofCommand(command)::start);

@@ -260,7 +260,7 @@ public final class Agent implements AgentControl, AutoCloseable {
         // an agent that fails during startup for one that has restarted.
         cluster.membership.announce();
         local.startSync();
-        TestCommandReader.startInTestCluster(cluster);
+        TestCommandReader.startInTestCluster(cluster, this::reloadDefinitions);
         if (cluster.server != null) {
             // "Recover from lost quorum" in docs/guides/outage-recovery.md relies on this message.
             var raft = cluster.server.consensus().stats();
@@ -399,6 +399,10 @@ public final class Agent implements AgentControl, AutoCloseable {
             certificates.announce(cluster.members);
             status.reloaded();
         }
+    }
+
+    private synchronized void reloadDefinitions() {
+        local.reload(reloader.read().config().definitions());
     }
 
     /** Reloads after a signal or a file change, which has no caller to receive an error. */

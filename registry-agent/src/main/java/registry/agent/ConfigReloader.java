@@ -55,12 +55,7 @@ record ConfigReloader(
      *     tokens cannot be read; or if the TLS files cannot be loaded, in which case all other settings are applied
      */
     List<String> run() {
-        LoadedConfig reloaded;
-        try {
-            reloaded = DiskIo.call(() -> ConfigLoader.reload(sources, loaded));
-        } catch (ConfigException e) {
-            throw new ApiException(ApiException.Kind.INTERNAL, String.valueOf(e.getMessage()), e);
-        }
+        LoadedConfig reloaded = read();
         if (sources.paths().isEmpty()) {
             log.warn(
                     "no configuration files to reload; to load files, restart the agent with -config-dir or -config-file");
@@ -88,6 +83,19 @@ record ConfigReloader(
         reloadTls(next);
         log.info("reloaded configuration");
         return restartKeys;
+    }
+
+    /**
+     * Rereads the configuration without applying it.
+     *
+     * @throws ApiException if it is invalid
+     */
+    LoadedConfig read() {
+        try {
+            return DiskIo.call(() -> ConfigLoader.reload(sources, loaded));
+        } catch (ConfigException e) {
+            throw new ApiException(ApiException.Kind.INTERNAL, String.valueOf(e.getMessage()), e);
+        }
     }
 
     private void reloadTokens(AgentConfig next) {

@@ -29,21 +29,27 @@ public final class TestCommandReader {
         /** Marks the gossip member that the argument names as failed. */
         FAIL,
         /** Ends all lock-delays. The agent must be the leader. */
-        CLEAR_LOCK_DELAYS
+        CLEAR_LOCK_DELAYS,
+        /**
+         * Reloads only the services and checks. A full reload would discard the tokens that were set through the API.
+         */
+        RELOAD_DEFINITIONS
     }
 
     private final Path directory;
     private final ClusterComponents cluster;
+    private final Runnable reloadDefinitions;
 
-    private TestCommandReader(Path directory, ClusterComponents cluster) {
+    private TestCommandReader(Path directory, ClusterComponents cluster, Runnable reloadDefinitions) {
         this.directory = directory;
         this.cluster = cluster;
+        this.reloadDefinitions = reloadDefinitions;
     }
 
     /** Starts reading commands if {@code test-cluster} started this agent. */
-    static void startInTestCluster(ClusterComponents cluster) {
+    static void startInTestCluster(ClusterComponents cluster, Runnable reloadDefinitions) {
         AgentDirectory.ofThisProcess()
-                .map(directory -> new TestCommandReader(directory, cluster))
+                .map(directory -> new TestCommandReader(directory, cluster, reloadDefinitions))
                 .ifPresent(reader ->
                         Thread.ofPlatform().daemon().name("test-commands").start(reader::read));
     }
@@ -68,6 +74,7 @@ public final class TestCommandReader {
                 case PING -> {}
                 case FAIL -> cluster.membership.markFailed(argument);
                 case CLEAR_LOCK_DELAYS -> Objects.requireNonNull(cluster.server).clearLockDelays();
+                case RELOAD_DEFINITIONS -> reloadDefinitions.run();
             }
             return "";
         } catch (ApiException e) {

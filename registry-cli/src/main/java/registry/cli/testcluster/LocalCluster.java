@@ -234,7 +234,7 @@ final class LocalCluster {
     /** Registers the services and checks of the user's files again. */
     private void restoreConfiguredServices(Deadline deadline) throws InterruptedException {
         for (TestAgent agent : agents) {
-            deadline.await(() -> agent.call("PUT", "/v1/agent/reload"));
+            deadline.await(() -> agent.execute(Command.RELOAD_DEFINITIONS, "", deadline));
         }
         // With ACLs, a definition whose token is denied would never arrive.
         if (token.isEmpty()) {
