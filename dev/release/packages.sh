@@ -56,6 +56,7 @@ page() {
 }
 
 lib=usr/lib/registry
+example=usr/share/registry-haproxy
 units=usr/lib/systemd/system
 bash_completions=usr/share/bash-completion/completions
 zsh_completions=usr/share/zsh/vendor-completions
@@ -85,10 +86,11 @@ page registry-cli.jar man registry.cli.ManualPages | gzip -9n >"$agent/usr/share
 
 # The registry-haproxy package has its own copy of the jars, so that it can be upgraded separately. It uses the Java
 # runtime of the registry-agent package. Its AOT cache ties it to one architecture.
-mkdir -p "$haproxy/usr/bin" "$haproxy/$units" "$haproxy/$bash_completions" "$haproxy/usr/share/man/man1" "$haproxy/etc" "$haproxy/$lib-haproxy/bin" \
-    "$haproxy/$lib-haproxy/lib"
+mkdir -p "$haproxy/usr/bin" "$haproxy/$units" "$haproxy/$bash_completions" "$haproxy/usr/share/man/man1" "$haproxy/$lib-haproxy/bin" \
+    "$haproxy/$lib-haproxy/lib" "$haproxy/$example"
 cp -R deploy/packages/haproxy/. "$haproxy"
-cp "$home/etc/registry-haproxy.yaml" "$haproxy/etc"
+# dpkg would ask which version of a conffile to keep whenever the example changes, so postinst copies it instead.
+cp "$home/etc/registry-haproxy.yaml" "$haproxy/$example"
 cp -p "$home/bin/registry-haproxy" "$haproxy/$lib-haproxy/bin"
 launcher_files "$haproxy/$lib-haproxy/lib"
 libraries registry-haproxy "$haproxy/$lib-haproxy/lib"
@@ -132,8 +134,6 @@ deb() {
     package=$1 tree=$out/$1
     shift
     chmod -R u=rwX,go=rX "$tree"
-    # The configuration file can contain an ACL token. The .rpm is built from the same tree, so it gets this mode too.
-    [ "$package" != registry-haproxy ] || chmod 600 "$tree/etc/registry-haproxy.yaml"
     mkdir "$tree/DEBIAN"
     for script in postinst prerm postrm; do
         install -m 755 "deploy/packages/deb/$package.$script" "$tree/DEBIAN/$script"
@@ -170,6 +170,10 @@ deb registry-as-consul 'Architecture: all' 'Depends: adduser, registry-agent (>=
 if command -v rpmbuild >/dev/null; then
     # Zsh searches a different directory on RPM-based distributions.
     mv "$agent/$zsh_completions" "$agent/usr/share/zsh/site-functions"
+    # RPM keeps an edited file without asking. The file can contain an ACL token.
+    mkdir "$haproxy/etc"
+    install -m 600 "$haproxy/$example/registry-haproxy.yaml" "$haproxy/etc"
+    rm -r "${haproxy:?}/$example"
     for package in registry-agent registry-haproxy registry-as-consul; do
         {
             (cd "$out/$package" && find . -type f -o -type l) | LC_ALL=C sort \

@@ -4,11 +4,12 @@
 # root, debootstrap, micromamba, openssl, Python 3 and rpm. The first run downloads Debian's packages.
 #   dev/test/packages-test.sh          runs all parts
 #   dev/test/packages-test.sh PART...  runs only the named parts. Name them in this order:
-#                                 one ping needrestart consul legacy cluster haproxy upgrade alerts rpm dnf migration
+#                                 one earlier ping needrestart consul legacy cluster haproxy upgrade alerts rpm dnf migration
 #   EARLIER=/DIR dev/test/packages-test.sh cluster upgrade     starts with the packages of an earlier version
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 packages=$PWD/target/packages
+earlier=$PWD/target/earlier-packages
 base=$PWD/target/debian
 work=$PWD/target/packages-test
 cgroups=/sys/fs/cgroup
@@ -41,6 +42,22 @@ make_base() {
     mv "$base.new" "$base"
 }
 
+# Builds the .deb packages of the previous version with its own scripts, unless they exist.
+make_earlier_packages() {
+    local version
+    sh dev/install/earlier.sh target/earlier
+    version=$(<target/earlier/version)
+    [[ $(cat "$earlier/version" 2>/dev/null) != "$version" ]] || return 0
+    rm -rf "$earlier"
+    mkdir -p "$earlier"
+    git archive "$version" | tar --extract --directory "$earlier"
+    JAVA_HOME=$(sh dev/build/find-jdk.sh) AOT=no XZ_LEVEL=0 sh -ec 'cd "$0"; mkdir target
+        sh dev/build/with-runtime.sh ../earlier target/with-runtime/registry
+        sh dev/release/packages.sh target/with-runtime/registry' "$earlier" >"$work/earlier.log" 2>&1 \
+        || die "failed to build the packages of $version, see $work/earlier.log"
+    echo "$version" >"$earlier/version"
+}
+
 if [[ -z ${PACKAGES_TEST-} ]]; then
     [[ $(id -u) == 0 ]] || die "the test hosts can be started only by root"
     for program in debootstrap openssl python3 rpm unshare nsenter ip; do
@@ -50,6 +67,7 @@ if [[ -z ${PACKAGES_TEST-} ]]; then
     rm -rf "$work"
     mkdir -p "$work"
     compgen -G "$base/var/cache/apt/archives/needrestart_*" >/dev/null || make_base
+    [[ $# != 0 && " $* " != *' earlier '* ]] || make_earlier_packages
     CONSUL=$(sh dev/install/consul.sh) || die "Consul is not available. Install micromamba, or set CONSUL"
     export CONSUL
     # The namespaces ensure that all processes and mounts are removed when this script exits.
@@ -199,6 +217,39 @@ part_one() {
         grep -vE "^/(tmp|root|run|dev|proc|sys|etc/(passwd|group|shadow|gshadow|subuid|subgid)-?$|var/tmp|var/lib/(apt|systemd))" /tmp/added >/tmp/left || true
         test ! -s /tmp/left || { cat /tmp/left; exit 1; }' || die "files remain after the packages were removed"
     say 'one: ok'
+}
+
+# Upgrades both packages from the previous version, without a terminal and with edited files.
+part_earlier() {
+    local name old='$(systemctl show -p MainPID --value registry registry-haproxy)'
+    boot earlier 10.0.0.17
+    mkdir "$work"/earlier/root/root/{old,new}
+    for name in registry-agent registry-haproxy; do
+        next_version $name
+        mv "$work/${name}_new.deb" "$work/earlier/root/root/new"
+        cp "$earlier/target/packages/$name"_*.deb "$work/earlier/root/root/old"
+    done
+    must earlier 'apt install ./old/*.deb
+        registry setup -server -acl=false -bind=127.0.0.1
+        echo REGISTRY_HEAP=300m >>/etc/default/registry
+        printf "services:\n  web:\n    bind: 127.0.0.1:9001\n" >/etc/registry-haproxy.yaml
+        sha256sum /etc/default/registry /etc/registry-haproxy.yaml >sums
+        systemctl start registry registry-haproxy'
+    within 60 earlier "$leader && registry-haproxy status | grep web"
+    must earlier "echo \"$old\" | grep . >pids; apt install ./new/*.deb"
+    within 60 earlier "$leader && registry-haproxy status | grep web && ! echo \"$old\" | grep -xFf pids"
+    must earlier 'sha256sum --check sums
+        test "$(stat -c "%n %a" /etc/registry-haproxy.yaml*)" = "/etc/registry-haproxy.yaml 600"
+        apt remove registry-haproxy; apt install ./new/registry-haproxy_*.deb; sha256sum --check sums
+        apt purge registry-haproxy; test ! -e /etc/registry-haproxy.yaml'
+
+    say 'earlier: a new installation gets the example, and keeps it in an upgrade'
+    must earlier 'apt install ./registry-haproxy_*.deb; cp /etc/registry-haproxy.yaml example
+        apt install ./new/registry-haproxy_*.deb; cmp /etc/registry-haproxy.yaml example
+        test "$(stat -c %a /etc/registry-haproxy.yaml)" = 600
+        apt purge registry-haproxy; test ! -e /etc/registry-haproxy.yaml'
+    power_off earlier
+    say 'earlier: ok'
 }
 
 # Runs a ping check without and with its drop-in.
@@ -413,11 +464,12 @@ part_haproxy() {
     say 'haproxy: ok'
 }
 
-# Repacks the package $1 with a higher version, as $work/$1_new.deb.
+# Repacks the package $1 with a higher version and a changed example, as $work/$1_new.deb.
 next_version() {
     local new=$work/new
     dpkg-deb -R "$packages/$1"_*.deb "$new"
     sed -i "s/^Version: .*/&+new/" "$new/DEBIAN/control"
+    find "$new" -name registry-haproxy.yaml -exec sed -i '$a # This line is new.' {} +
     dpkg-deb --root-owner-group -Zgzip -z0 -b "$new" "$work/$1_new.deb" >/dev/null
     rm -r "$new"
 }
@@ -534,6 +586,7 @@ part_rpm() {
     chroot "$root" sh -ec '
         test "$(stat -c "%a %U:%G" /etc/consul.d)" = "750 root:registry"
         test "$(stat -c "%a %U:%G" /opt/consul)" = "700 consul:consul"
+        test "$(stat -c %a /etc/registry-haproxy.yaml)" = 600
         test ~consul = /home/consul
         registry setup -server -acl=false -bind=127.0.0.1
         su -s /bin/sh registry -c "registry validate /etc/consul.d"
@@ -551,7 +604,7 @@ part_rpm() {
 . dev/test/migration/dnf.sh
 
 parts=("$@")
-((${#parts[@]})) || parts=(one ping needrestart consul legacy cluster haproxy upgrade alerts rpm dnf migration)
+((${#parts[@]})) || parts=(one earlier ping needrestart consul legacy cluster haproxy upgrade alerts rpm dnf migration)
 for part in "${parts[@]}"; do
     "part_$part"
 done

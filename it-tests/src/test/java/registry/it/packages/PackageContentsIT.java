@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import registry.it.fixture.Launcher;
 import registry.testsupport.RequiresPrograms;
 
@@ -109,16 +110,45 @@ final class PackageContentsIT {
                             "default/registry",
                             "needrestart",
                             "needrestart/conf.d",
-                            "needrestart/conf.d/registry.conf",
-                            "registry-haproxy.yaml");
+                            "needrestart/conf.d/registry.conf");
         }
     }
 
     @Test
-    void configurationThatHoldsTheHaproxyTokenIsReadableOnlyByRoot() throws IOException {
-        Path file = directory.resolve("root/etc/registry-haproxy.yaml");
+    void configurationThatHoldsTheHaproxyTokenIsReadableOnlyByRoot(@TempDir Path root) throws IOException {
+        Path file = root.resolve("etc/registry-haproxy.yaml");
 
+        configureHaproxyPackage(root, /* previousVersion= */ "");
+
+        assertThat(file).hasSameTextualContentAs(Launcher.home().resolve("etc/registry-haproxy.yaml"));
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
                 .isEqualTo("rw-------");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "0.9.0~rc.1"})
+    void installationAndUpgradeKeepTheSitesFile(String previousVersion, @TempDir Path root) throws IOException {
+        Path file = Files.createDirectory(root.resolve("etc")).resolve("registry-haproxy.yaml");
+        Files.writeString(file, "services: {}");
+
+        configureHaproxyPackage(root, previousVersion);
+
+        assertThat(file).hasContent("services: {}");
+    }
+
+    /** Runs the package's postinst for the root directory, without the commands that would affect the host's units. */
+    private static void configureHaproxyPackage(Path root, String previousVersion) {
+        String script = """
+                mkdir -p "$1/etc" "$1/bin"
+                cp -R "$2/root/usr" "$1"
+                for command in deb-systemd-helper systemctl; do ln -s /bin/true "$1/bin/$command"; done
+                dpkg-deb --info "$2"/target/packages/registry-haproxy_*.deb postinst | grep -v restart-service >"$1/postinst"
+                DPKG_ROOT=$1 PATH=$1/bin:$PATH sh "$1/postinst" configure "$3"
+                """;
+        Launcher.Result result = Launcher.run(
+                List.of("sh", "-ec", script, "configure", root.toString(), directory.toString(), previousVersion),
+                Map.of(),
+                "");
+        assertThat(result.exit()).as(result.all()).isZero();
     }
 }
