@@ -2,6 +2,7 @@ package registry.server.acl;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 import static registry.testsupport.Waits.awaitWakeUp;
 
 import java.nio.file.Path;
@@ -9,6 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.UUID;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -301,6 +303,35 @@ class NodeTokenBinderTest {
         WriteContext.as(id.asRetry(), () -> test.server.call(register));
 
         assertThat(CatalogTable.instance(test.state(), "web", "api")).isNotNull();
+    }
+
+    @Test
+    void installationWithAnotherIdReplacesItsPredecessorInOneWrite() {
+        announce("web", ANOTHER, "second");
+        awaitWakeUp().until(() -> {
+            advance(CatalogMembers.CONFIRMATION_DELAY);
+            return serfHealth("web").equals(HealthCheck.CRITICAL);
+        });
+        var register = ServerRequest.of(
+                        AgentNodeEndpoint.REGISTER, new Credential.Token("root"), StateTokenResolver.digest("second"))
+                .withBody(Json.write(Map.of("Node", "web", "ID", ANOTHER, "Address", "10.0.0.1")));
+
+        test.consensus.stall();
+        var _ = new TestServer.Pending(() -> test.server.call(register));
+        test.consensus.depose();
+        test.consensus.resume();
+
+        await().until(() -> CatalogTable.nodeById(test.state(), ANOTHER) != null);
+    }
+
+    @Test
+    void agentWithAnotherIdCannotSkipTheUpdateOfLiveNode() {
+        member("db", ANOTHER, MembershipView.State.ALIVE, Map.of());
+        awaitWakeUp().until(() -> CatalogTable.hasSerfHealth(test.state(), "db"));
+        var register = ServerRequest.of(AgentNodeEndpoint.REGISTER, Credential.NONE, "")
+                .withBody(Json.write(Map.of("Node", "db", "ID", new UUID(1, 3).toString(), "SkipNodeUpdate", true)));
+
+        assertThatThrownBy(() -> send("root", register)).hasMessageContaining("a live agent with another node ID");
     }
 
     @Test
