@@ -268,6 +268,57 @@ class DisappearanceTest {
         assertThat(history("job")).containsExactly("healthy>down", "down>");
     }
 
+    @Test
+    void absentServiceThatNeverPassedIsNoOutage() {
+        publish("lb", "", true);
+        record();
+
+        Problem problem = summary().problems().getFirst();
+        assertThat(problem.nodes()).containsExactly("lb");
+        assertThat(problem.symptoms()).noneMatch(Symptom::outage);
+        assertThat(test.text("GET /v1/health/history", "", "states=")).contains("no instance has passed yet");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false, 0, true", "false, 10, false", "true, 10, true"})
+    void absenceStartsWithRemovalOnlyIfThatWasRecentOrWithTheNode(boolean isWithNode, int minutes, boolean hasStart) {
+        register("a", "web", "passing");
+        publish("lb", "", true);
+        if (isWithNode) {
+            removeNode("a");
+        } else {
+            deregister("a", "web");
+        }
+        elapsed = Duration.ofMinutes(minutes);
+
+        assertThat(summary().serviceStates().getFirst().since() != null).isEqualTo(hasStart);
+    }
+
+    @Test
+    void serviceThatLeavesWithItsNodeIsAnOutageOfItsPublishedBackend() {
+        register("a", "web", "passing");
+        publishBackends("lb", "", true, List.of("{\"key\": \"www\", \"service\": \"web\", \"published\": true}"));
+        removeNode("a");
+        elapsed = Duration.ofMinutes(10);
+
+        assertThat(summary().problems().getFirst().symptoms())
+                .anyMatch(symptom -> symptom.outage() && symptom.part().equals("www"));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            true  | "published": false                            | true
+            false | "published": false                            | false
+            true  | "published": true                             | false
+            true  | "published": true, "failureImpact": "outage"  | true
+            """)
+    void absenceIsAProblemOnlyIfRunningHaproxyExpectsInstances(boolean isRunning, String fields, boolean isProblem) {
+        String backend = "{\"key\": \"web\", \"service\": \"web\", %s}".formatted(fields);
+        publishBackends("lb", isRunning ? "" : "\"stopped\": true,", isRunning, List.of(backend));
+
+        assertThat(problems().contains("no_instances down [web]")).isEqualTo(isProblem);
+    }
+
     @ParameterizedTest
     @CsvSource({"node:a, dismiss", "service:web, dismiss", "node:a, expire", "service:web, expire"})
     void endedProblemStaysEndedUntilServiceDisappearsAgain(String id, String ending) {
