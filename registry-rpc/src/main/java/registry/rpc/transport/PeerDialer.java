@@ -142,26 +142,28 @@ public final class PeerDialer implements AutoCloseable {
             Handshake.checkHostAccepted(stream.in());
             return stream.readHandshake();
         } catch (EOFException | SocketException e) {
-            boolean lacksCertificate = stream.tls() != null && tls != null && !tls.hasCertificate();
-            if ((peerId.isEmpty() || lacksCertificate) && !socket.isClosed()) {
-                throw new HandshakeRejectedException(
-                        stream.tls() == null
-                                ? "the peer closed the connection during the handshake. It may "
-                                        + "belong to another cluster; check its log. If the "
-                                        + "peer sets encrypt, configure the same key on this node "
-                                        + "and leave encrypt_verify_outgoing enabled. If the peer "
-                                        + "sets verify_incoming, configure ca_file and "
-                                        + "verify_outgoing on this node, plus cert_file and "
-                                        + "key_file unless this is an auto_encrypt client"
-                                : "the peer closed the connection after the TLS handshake; check its log "
-                                        + "and verify that both nodes use the same encrypt key"
-                                        + (lacksCertificate
-                                                ? ". This node has no certificate. If it is a "
-                                                        + "server, set cert_file and key_file"
-                                                : ""));
+            boolean usesTls = stream.tls() != null;
+            boolean lacksCertificate = usesTls && tls != null && !tls.hasCertificate();
+            boolean isRejection = (peerId.isEmpty() || lacksCertificate) && !socket.isClosed();
+            if (isRejection) {
+                throw new HandshakeRejectedException(rejectionAdvice(usesTls, lacksCertificate));
             }
             throw e;
         }
+    }
+
+    private static String rejectionAdvice(boolean usesTls, boolean lacksCertificate) {
+        if (!usesTls) {
+            return "the peer closed the connection during the handshake. It may belong to another cluster; check its "
+                    + "log. If the peer sets encrypt, configure the same key on this node and leave "
+                    + "encrypt_verify_outgoing enabled. If the peer sets verify_incoming, configure ca_file and "
+                    + "verify_outgoing on this node, plus cert_file and key_file unless this is an auto_encrypt client";
+        }
+        String advice = "the peer closed the connection after the TLS handshake; check its log and verify that both "
+                + "nodes use the same encrypt key";
+        return lacksCertificate
+                ? advice + ". This node has no certificate. If it is a server, set cert_file and key_file"
+                : advice;
     }
 
     private PeerConnection connect(long timeoutNanos) throws IOException {
