@@ -1,7 +1,6 @@
 package registry.server.members;
 
 import java.util.List;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import registry.api.ApiException;
 import registry.api.CatalogDeregistration;
@@ -113,14 +112,30 @@ public record AgentNodeEndpoint(ServerContext server) {
 
     ApiResponse register(State state, Authorizer caller, ServerRequest request) {
         var registration = RequestBodyDecoder.readInternal(request.body(), CatalogRegistration.class);
-        Optional<Node> predecessor = protectedPredecessor(state, registration, request.name());
-        predecessor.ifPresent(node -> requireMayReplace(state, caller, registration, node));
+        Node predecessor = protectedPredecessor(state, registration, request.name());
+        if (predecessor != null) {
+            requireMayReplace(state, caller, registration, predecessor);
+        }
         if (request.has(AS_NODE) && registration.service() == null && registration.skipNodeUpdate()) {
             String node = registration.node();
             caller.require(Permission.write(Resource.NODE, CatalogTable.storedNodeName(state, node)), node);
         } else if (!caller.isUnrestricted()) {
             CatalogPermissions.register(state, caller, registration);
         }
+        requireNameAndIdAvailable(state, registration);
+        var command =
+                CatalogOp.Register.fromAgent(CatalogFeature.validator(server).complete(registration));
+        if (command.createsAgentNode(state)) {
+            CatalogPermissions.putNode(state, caller, registration.id(), registration.node());
+        }
+        // The command itself removes a predecessor only if that has another node ID.
+        if (predecessor != null && !CatalogMembers.hasOtherId(predecessor, registration.id())) {
+            WriteContext.prepare(() -> server.internalProposer().propose(removal(predecessor)));
+        }
+        return ApiResponse.json(request, server.requestProposer().propose(command));
+    }
+
+    private void requireNameAndIdAvailable(State state, CatalogRegistration registration) {
         if (registration.skipNodeUpdate() && isOwnedByOtherAgent(state, registration)) {
             // The command compares the node IDs only if it updates the node.
             throw new ApiException(
@@ -137,17 +152,6 @@ public record AgentNodeEndpoint(ServerContext server) {
         if (idHolder != null) {
             throw new ApiException(ApiException.Kind.NAME_RESERVED, CatalogMembers.idConflictAdvice(idHolder));
         }
-        var command =
-                CatalogOp.Register.fromAgent(CatalogFeature.validator(server).complete(registration));
-        if (command.createsAgentNode(state)) {
-            CatalogPermissions.putNode(state, caller, registration.id(), registration.node());
-        }
-        // The command itself removes a predecessor only if that has another node ID.
-        predecessor
-                .filter(node -> !CatalogMembers.hasOtherId(node, registration.id()))
-                .ifPresent(node ->
-                        WriteContext.prepare(() -> server.internalProposer().propose(removal(node))));
-        return ApiResponse.json(request, server.requestProposer().propose(command));
     }
 
     private static boolean isOwnedByOtherAgent(State state, CatalogRegistration registration) {
@@ -158,10 +162,12 @@ public record AgentNodeEndpoint(ServerContext server) {
                 && !CatalogTable.hasFailed(state, node.node());
     }
 
-    /** Returns the protected node of the same name, if it belongs to another installation. */
-    private Optional<Node> protectedPredecessor(State state, CatalogRegistration registration, String tokenDigest) {
-        return Optional.ofNullable(protectedNode(state, registration.node()))
-                .filter(node -> CatalogMembers.isNewInstallation(state, node, registration.id(), tokenDigest));
+    /** Returns the protected node of the same name if it belongs to another installation, and otherwise null. */
+    private @Nullable Node protectedPredecessor(State state, CatalogRegistration registration, String tokenDigest) {
+        Node node = protectedNode(state, registration.node());
+        return node != null && CatalogMembers.isNewInstallation(state, node, registration.id(), tokenDigest)
+                ? node
+                : null;
     }
 
     private static void requireMayReplace(
