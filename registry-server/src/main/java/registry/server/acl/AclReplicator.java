@@ -243,10 +243,9 @@ public final class AclReplicator implements AutoCloseable {
         return clock.now().truncatedTo(ChronoUnit.SECONDS);
     }
 
+    /** Returns the state of replication. Only the leader has a last round to report. */
     synchronized AclReplication status() {
-        if (!isLeader.getAsBoolean()) {
-            forgetLastRound();
-        }
+        boolean leads = isLeader.getAsBoolean();
         return new AclReplication(
                 /* enabled= */ true,
                 /* running= */ true,
@@ -255,10 +254,10 @@ public final class AclReplicator implements AutoCloseable {
                 /* replicatedIndex= */ index,
                 /* replicatedRoleIndex= */ index,
                 /* replicatedTokenIndex= */ index,
-                lastSuccess,
-                /* secondsAgo= */ lagStart().until(clock.now()).toSeconds(),
+                /* lastSuccess= */ leads ? lastSuccess : AclReplication.NEVER,
+                /* secondsAgo= */ leads ? lagStart().until(clock.now()).toSeconds() : 0,
                 lastError,
-                /* lastErrorMessage= */ error,
+                /* lastErrorMessage= */ leads ? error : "",
                 conflicts);
     }
 
