@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 import registry.agent.config.WatchDefinition;
 import registry.agent.config.WatchType;
 import registry.agent.watch.HealthWatch;
@@ -27,9 +28,50 @@ import tools.jackson.databind.node.ObjectNode;
  * follows Consul 1.9.8.
  */
 public final class WatchCommand {
+    private static final String PROBE_ERROR = "Error querying Consul agent";
+
     private WatchCommand() {}
 
+    /** Runs the watch. Fails if the agent is unreachable at startup, but retries later failures. */
     public static void run(Flags flags, Terminal terminal, AgentConnection agent) throws InterruptedException {
+        WatchDefinition watch = validDefinition(flags);
+        StopSignals.exitSuccessfully();
+        try {
+            if (watch.hasType(WatchType.HEALTH)) {
+                watchHealth(watch, flags, terminal, agent);
+            } else {
+                watchQuery(watch, flags, terminal, agent);
+            }
+        } catch (IOException e) {
+            throw new CommandException(String.valueOf(e.getMessage()));
+        }
+    }
+
+    private static void watchHealth(WatchDefinition watch, Flags flags, Terminal terminal, AgentConnection agent)
+            throws IOException, InterruptedException {
+        // Unlike /v1/agent/self, this endpoint needs no ACL permission.
+        String datacenter =
+                agent.getJson(PROBE_ERROR, "/v1/agent/members").at("/0/Tags/dc").asString("");
+        RegistryClient client = agent.client();
+        WatchHandler handler = handler(flags, terminal, HealthWatch.SCRIPT_TIMEOUT);
+        var health = new HealthWatch(watch, client, datacenter, handler, errorPrinter(watch, client, terminal));
+        if (flags.arguments().isEmpty()) {
+            health.runOnce();
+        } else {
+            health.run(null, _ -> {});
+        }
+    }
+
+    private static void watchQuery(WatchDefinition watch, Flags flags, Terminal terminal, AgentConnection agent)
+            throws IOException, InterruptedException {
+        agent.getJson(PROBE_ERROR, "/v1/agent/self");
+        RegistryClient client = agent.client();
+        WatchHandler handler = reportingFailures(handler(flags, terminal, /* scriptTimeout= */ null), flags, terminal);
+        boolean pastEvents = flags.arguments().isEmpty();
+        new WatchLoop(watch, pastEvents, client, handler, errorPrinter(watch, client, terminal)).run();
+    }
+
+    private static WatchDefinition validDefinition(Flags flags) {
         if (flags.get("type").isEmpty()) {
             throw CommandException.usageError("Watch type must be specified");
         }
@@ -41,32 +83,7 @@ public final class WatchCommand {
         for (String name : List.of("key", "prefix")) {
             KvCommands.requireNormalized(KvCommands.key(flags.get(name)));
         }
-        StopSignals.exitSuccessfully();
-        boolean isHealth = watch.hasType(WatchType.HEALTH);
-        // Fail if the agent is unreachable at startup. Later failures are retried. A health watch
-        // probes an endpoint that needs no ACL permission.
-        JsonNode probe =
-                agent.getJson("Error querying Consul agent", isHealth ? "/v1/agent/members" : "/v1/agent/self");
-        String datacenter = probe.at("/0/Tags/dc").asString("");
-        RegistryClient client = agent.client();
-        BiConsumer<IOException, Duration> errorListener =
-                (e, retry) -> terminal.printError("Watch errored: type=%s error=\"%s\" retry=%ds"
-                        .formatted(watch.type(), AgentConnection.reason(e, client.agent()), retry.toSeconds()));
-        boolean hasCommand = !flags.arguments().isEmpty();
-        WatchHandler handler =
-                hasCommand ? script(flags, terminal, isHealth) : (_, result) -> printAndStop(result, terminal);
-        try {
-            if (!isHealth) {
-                WatchHandler reporting = reportingFailures(handler, flags, terminal);
-                new WatchLoop(watch, !hasCommand, client, reporting, errorListener).run();
-            } else if (hasCommand) {
-                new HealthWatch(watch, client, datacenter, handler, errorListener).run(null, _ -> {});
-            } else {
-                new HealthWatch(watch, client, datacenter, handler, errorListener).runOnce();
-            }
-        } catch (IOException e) {
-            throw new CommandException(String.valueOf(e.getMessage()));
-        }
+        return watch;
     }
 
     private static ObjectNode parameters(Flags flags) {
@@ -93,12 +110,19 @@ public final class WatchCommand {
         return parameters;
     }
 
-    private static WatchHandler script(Flags flags, Terminal terminal, boolean isHealth) {
+    private static WatchHandler handler(Flags flags, Terminal terminal, @Nullable Duration scriptTimeout) {
         List<String> child = flags.arguments();
+        if (child.isEmpty()) {
+            return (_, result) -> printAndStop(result, terminal);
+        }
         boolean shell = !flags.isGiven("shell") || flags.isOn("shell");
-        return new TerminatingHandler(
-                shell ? terminal.inShell(String.join(" ", child)) : child,
-                isHealth ? HealthWatch.SCRIPT_TIMEOUT : null);
+        return new TerminatingHandler(shell ? terminal.inShell(String.join(" ", child)) : child, scriptTimeout);
+    }
+
+    private static BiConsumer<IOException, Duration> errorPrinter(
+            WatchDefinition watch, RegistryClient client, Terminal terminal) {
+        return (e, retry) -> terminal.printError("Watch errored: type=%s error=\"%s\" retry=%ds"
+                .formatted(watch.type(), AgentConnection.reason(e, client.agent()), retry.toSeconds()));
     }
 
     private static WatchHandler reportingFailures(WatchHandler handler, Flags flags, Terminal terminal) {
