@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -355,16 +356,7 @@ public final class PublishedServices {
                 if (!match.rule().equals(rule.name()) || owners.isOverridden(rule, name)) {
                     continue;
                 }
-                ServiceConfig owner = owners.conflicting(rule, name);
-                String error = rejected.get(match);
-                if (!DNS_LABEL.matcher(name).matches()) {
-                    error = "name is not a valid DNS label";
-                } else if (owner != null) {
-                    error = (rule.hasHostPerService() ? "host name" : "path") + " is already used by " + owner.key();
-                } else if (publishedCount >= MAX_SERVICES) {
-                    error = "the publish rule for the tag %s has reached its limit of %d services"
-                            .formatted(rule.tag(), MAX_SERVICES);
-                }
+                String error = violation(rule, name, owners, publishedCount).orElse(rejected.get(match));
                 if (error == null) {
                     List<ServiceConfig> added = rule.services(name, keys);
                     owners.addPublished(added.getFirst());
@@ -376,5 +368,22 @@ public final class PublishedServices {
             }
         }
         return baseConfig.with(services, List.copyOf(errors));
+    }
+
+    /** Returns why a rule that has published {@code count} services cannot publish another with this name. */
+    private static Optional<String> violation(PublishRule rule, String name, RouteOwners owners, int count) {
+        if (!DNS_LABEL.matcher(name).matches()) {
+            return Optional.of("name is not a valid DNS label");
+        }
+        ServiceConfig owner = owners.conflicting(rule, name);
+        if (owner != null) {
+            return Optional.of(
+                    (rule.hasHostPerService() ? "host name" : "path") + " is already used by " + owner.key());
+        }
+        if (count >= MAX_SERVICES) {
+            return Optional.of("the publish rule for the tag %s has reached its limit of %d services"
+                    .formatted(rule.tag(), MAX_SERVICES));
+        }
+        return Optional.empty();
     }
 }
