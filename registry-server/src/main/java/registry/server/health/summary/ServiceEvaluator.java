@@ -421,34 +421,48 @@ final class ServiceEvaluator {
      */
     @Nullable
     Service evaluateAbsent(String key) {
+        if (isClosed(key) || hasExpired(key)) {
+            return null;
+        }
         HealthChange removal = history.registration(key);
         boolean leftWithNode = removal != null && removal.code() == Code.REMOVED_WITH_NODE;
         List<LoadBalancers.Route> routes = balancers.routesTo(key).stream()
                 .filter(route -> route.balancer().status() != LoadBalancer.Status.STOPPED)
-                .filter(route -> leftWithNode
-                        || !route.backend().published()
-                        || (route.balancer().isServing() && route.backend().hasRequestOutage()))
+                .filter(route -> leftWithNode || expectsInstances(route))
                 .toList();
-        if (isClosed(key)
-                || hasExpired(key)
-                || (routes.isEmpty() && !(leftWithNode && isWithin(removal, DISAPPEARANCE_TTL)))) {
+        boolean isRecent = isWithin(removal, leftWithNode ? DISAPPEARANCE_TTL : MAX_DEREGISTRATION_AGE);
+        if (routes.isEmpty() && !(leftWithNode && isRecent)) {
             return null;
         }
-        String name = removal != null
-                ? removal.serviceName()
-                : routes.getFirst().backend().service();
+        if (removal == null) {
+            return absentService(routes.getFirst().backend().service(), /* node= */ "", /* removedAt= */ null, routes);
+        }
+        return absentService(
+                removal.serviceName(), leftWithNode ? removal.node() : "", isRecent ? removal.time() : null, routes);
+    }
+
+    private static boolean expectsInstances(LoadBalancers.Route route) {
+        return !route.backend().published()
+                || (route.balancer().isServing() && route.backend().hasRequestOutage());
+    }
+
+    /**
+     * Describes a service whose absence is a problem.
+     *
+     * @param node the node with which the last instance was removed, or an empty string
+     * @param removedAt when the last instance was removed, or null if the problem did not start then
+     */
+    private Service absentService(
+            String name, String node, @Nullable Instant removedAt, List<LoadBalancers.Route> routes) {
         Set<String> backups =
                 backups(routes.stream().filter(LoadBalancers.Route::isInEffect).toList());
         HealthSummary.State health = backups.isEmpty() ? DOWN : DEGRADED;
         String reason = "no instances are registered" + HealthMessages.failover(backups);
-        String node = removal != null && leftWithNode ? removal.node() : "";
         String detail = node.isEmpty()
                 ? "no instances are registered, but HAProxy on %s routes to it"
                         .formatted(routes.getFirst().balancer().node())
                 : "its last instance was removed with node " + node;
-        boolean startedWithRemoval = isWithin(removal, leftWithNode ? DISAPPEARANCE_TTL : MAX_DEREGISTRATION_AGE);
-        Instant since =
-                earliest(removal != null && startedWithRemoval ? removal.time() : null, recordedSince(name, health));
+        Instant since = earliest(removedAt, recordedSince(name, health));
         String departedNode = CatalogTable.node(state, node) == null ? node : "";
         var absent = new ServiceState(
                 name,
@@ -460,7 +474,7 @@ final class ServiceEvaluator {
                 /* instances= */ 0,
                 /* causes= */ List.of(),
                 balancers.backendKeys(name));
-        boolean isNew = health == DOWN && isNew(name, !leftWithNode);
+        boolean isNew = health == DOWN && isNew(name, node.isEmpty());
         boolean isOutage = health == DOWN && !isNew;
         return new Service(
                 /* health= */ absent,
