@@ -98,8 +98,9 @@ public final class NameConstraints extends PKIXCertPathChecker {
         return Optional.empty();
     }
 
+    /** The JDK wraps a checker's exception in one that also has the path. This accepts only the latter. */
     public static boolean isViolation(CertPathValidatorException failure) {
-        return failure.getReason() == PKIXReason.INVALID_NAME;
+        return failure.getReason() == PKIXReason.INVALID_NAME && failure.getCertPath() != null;
     }
 
     /** Describes a {@link #isViolation violation}. For an intermediate CA, the JDK's message omits the name. */

@@ -41,6 +41,9 @@ class TlsSelfTestTest {
         openSsl.issue("https2", "old", "/CN=i", name, "extendedKeyUsage=serverAuth");
         openSsl.issue("httpsRotated", "new", "/CN=j", name, "extendedKeyUsage=serverAuth");
         openSsl.issue("httpsUnnamed", "old", "/CN=k", "extendedKeyUsage=serverAuth");
+        openSsl.issue("narrow", "narrow", "/CN=Narrow", OpenSsl.CA, "nameConstraints=critical,permitted;DNS:consul");
+        openSsl.issue("inside", "narrow", "/CN=l", name);
+        openSsl.issue("outside", "narrow", "/CN=m", name + ",DNS:example.com");
     }
 
     /** Returns the settings for the names of a CA file and a certificate, which are separated by a space. */
@@ -69,6 +72,7 @@ class TlsSelfTestTest {
             server | true     | old server   | old https     | reject this certificate
             server | false    | old server   | old rotated   |
             server | true     | old https    | old https     |
+            server | true     | narrow inside | narrow outside | do not permit the name example.com
             # The certificate in use lacks clientAuth
             server | true     | old https    | old https2    |
             server | true     | old https    | old renewed   |
