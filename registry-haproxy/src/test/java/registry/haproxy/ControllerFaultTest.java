@@ -19,7 +19,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import registry.api.json.Json;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.Generated;
@@ -29,7 +28,6 @@ import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.Slot;
 import registry.haproxy.runtime.UnixRuntimeApi;
 import registry.testsupport.RequiresPrograms;
-import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Tests how the controller behaves when instances, HAProxy, the registry, the disk or its own reconciler fail, and when
@@ -446,24 +444,6 @@ final class ControllerFaultTest extends ControllerFixture {
         RealHaproxy.kill(pid);
         await().until(() -> masterPid() > 0 && masterPid() != pid);
         awaitServing(20001, 20002);
-    }
-
-    @Test
-    void keepsServingIfStoredStructureLacksItsSource() throws Exception {
-        registry.put("web", "w1", "127.0.0.1", 20001);
-        start(web(""));
-        awaitServing(20001);
-        Path file = directory.resolve("data/structure.json");
-        await().until(() -> Files.exists(file));
-        controller.detach();
-        var stored = (ObjectNode) Json.mapper().readTree(file);
-        Json.mapper().writeValue(file, stored.without("source"));
-
-        start(web("balance: source"));
-        registry.put("web", "w2", "127.0.0.1", 20002);
-
-        awaitServing(20001, 20002);
-        await().untilAsserted(() -> assertThat(file).content().contains("\"source\":", "balance source"));
     }
 
     @Test

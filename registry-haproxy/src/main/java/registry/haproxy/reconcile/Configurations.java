@@ -18,6 +18,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.haproxy.catalog.DesiredState;
 import registry.haproxy.catalog.DesiredState.View;
+import registry.haproxy.config.ConfigSource;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 import registry.haproxy.config.Memoized;
@@ -92,13 +93,17 @@ public final class Configurations {
         this.desired = desired;
         this.onChange = onChange;
         accepted = running == null ? null : restore(running, config);
-        PublishedServices previous =
-                Objects.requireNonNullElseGet(accepted, () -> new PublishedServices(config, List.of(), desired));
+        PublishedServices previous = Objects.requireNonNullElseGet(
+                accepted,
+                () -> new PublishedServices(config, running == null ? List.of() : running.services(), desired));
         reading = read(0, config, previous.edited(config, listServices(config, previous)), List.of());
     }
 
-    private PublishedServices restore(Structure running, ControllerConfig file) {
-        return new PublishedServices(running.source().completedBy(file), running.services(), desired).asRunning();
+    private @Nullable PublishedServices restore(Structure running, ControllerConfig file) {
+        ConfigSource source = running.source();
+        return source == null
+                ? null
+                : new PublishedServices(source.completedBy(file), running.services(), desired).asRunning();
     }
 
     /**

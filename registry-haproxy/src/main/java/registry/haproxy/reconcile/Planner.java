@@ -170,7 +170,7 @@ final class Planner {
                     SlotLayout.count(
                             service, instances, backend == null ? 0 : backend.slots(), slots, isFull && slots > 0));
         }
-        return renderer.structure(counts);
+        return renderer.structure(counts).withSource(source);
     }
 
     /**

@@ -167,8 +167,8 @@ public final class Reconciler implements AutoCloseable {
         this.triedEditFile = config.dataDir().resolve("tried-edit.json");
         this.savedTriedEdit = StoredJson.read(triedEditFile, String.class);
         Structure structure = reload.running();
-        this.edit =
-                EditState.start(configurations.reading(), savedTriedEdit, /* isFirst= */ structure == null, startedAt);
+        boolean isFirst = structure == null || structure.source() == null;
+        this.edit = EditState.start(configurations.reading(), savedTriedEdit, isFirst, startedAt);
         // The running services get the saved instances, before an edit can look them up.
         desired.setRunning(structure == null ? List.of() : structure.services());
         this.configs = choose();

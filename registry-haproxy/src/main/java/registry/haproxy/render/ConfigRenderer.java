@@ -22,7 +22,6 @@ import registry.common.util.Sha256;
 import registry.haproxy.catalog.Endpoint;
 import registry.haproxy.config.BackendSection;
 import registry.haproxy.config.ConfigReader;
-import registry.haproxy.config.ConfigSource;
 import registry.haproxy.config.ConfigTemplate;
 import registry.haproxy.config.ConfigTemplate.Directive;
 import registry.haproxy.config.ControllerConfig;
@@ -255,8 +254,7 @@ public final class ConfigRenderer {
                 backends,
                 RouteMaps.of(config),
                 config.haproxy().installation().stateFile().toString(),
-                global.isSet("zero-warning"),
-                ConfigSource.of(config));
+                global.isSet("zero-warning"));
         return cached;
     }
 

@@ -22,7 +22,7 @@ import registry.haproxy.config.ControllerConfig.ServiceConfig;
  * @param text the text of {@code haproxy.cfg}, with a {@link #placeholder} for each part that {@link #render} fills in
  * @param stateFile the prefix of the paths of the server state files
  * @param forbidsWarnings whether the configuration sets {@code zero-warning}
- * @param source the settings from which the structure was rendered
+ * @param source the settings from which the structure was rendered, or null if they are unknown
  */
 public record Structure(
         long version,
@@ -31,7 +31,7 @@ public record Structure(
         RouteMaps routes,
         String stateFile,
         boolean forbidsWarnings,
-        ConfigSource source) {
+        @Nullable ConfigSource source) {
     public static final int MAX_SLOTS = 4096;
 
     /** The suffix of the state file that HAProxy reads when it starts, as opposed to reloads. */
@@ -67,8 +67,14 @@ public record Structure(
         }
     }
 
-    public Structure {
-        Objects.requireNonNull(source, "the structure has no source");
+    public Structure(
+            long version,
+            String text,
+            Map<String, Backend> backends,
+            RouteMaps routes,
+            String stateFile,
+            boolean forbidsWarnings) {
+        this(version, text, backends, routes, stateFile, forbidsWarnings, null);
     }
 
     /** Returns the placeholder for {@link #VERSION}, {@link #STATE_FILE} or a backend's slots. */
@@ -95,8 +101,12 @@ public record Structure(
         return new Structure(newVersion, text, backends, routes, stateFile, forbidsWarnings, source);
     }
 
+    public Structure withSource(ConfigSource newSource) {
+        return new Structure(version, text, backends, routes, stateFile, forbidsWarnings, newSource);
+    }
+
     public boolean hasSameSource(Structure other) {
-        return source.equals(other.source);
+        return Objects.equals(source, other.source);
     }
 
     /** Returns whether two structures differ at most in their slots and in what HAProxy can change at run time. */

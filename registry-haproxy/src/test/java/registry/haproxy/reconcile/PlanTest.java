@@ -13,7 +13,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import registry.api.json.Json;
 import registry.haproxy.config.ConfigReader;
+import registry.haproxy.config.ConfigSource;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.StoredJson;
 import registry.haproxy.reload.ConfigWriter;
@@ -22,6 +24,7 @@ import registry.haproxy.reload.ReloadState;
 import registry.haproxy.render.ConfigRenderer;
 import registry.haproxy.render.Structure;
 import registry.haproxy.runtime.HaproxyVersion;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Tests the servers that plans put into HAProxy and its file, and the edits that need a reload. */
 class PlanTest extends PlanSimulation {
@@ -150,7 +153,9 @@ class PlanTest extends PlanSimulation {
                   web: {backup: dc2, split: [{percent: 5, tags: canary}], server_tls: {ca: ca.pem}, on_empty: keep}
                 publish: [{tag: t, frontend: g, host: "{name}.org", slots: 4, check: {path: /x}}]
                 """);
-        Structure structure = new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED).structure(Map.of());
+        Structure structure = new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED)
+                .structure(Map.of())
+                .withSource(ConfigSource.of(config));
         Path file = directory.resolve("structure.json");
 
         StoredJson.writePrivate(file, structure);
@@ -160,6 +165,19 @@ class PlanTest extends PlanSimulation {
         assertThat(file).content().doesNotContain("the-secret");
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
                 .isEqualTo("rw-------");
+    }
+
+    /** Earlier data directories have such a file. */
+    @Test
+    void readsServicesOfStoredStructureWithoutSource(@TempDir Path directory) throws IOException {
+        ControllerConfig config = ConfigReader.parse(directory.resolve("in.yaml"), "services: {web: {}}");
+        Structure structure = new ConfigRenderer(config, HaproxyVersion.MIN_SUPPORTED).structure(Map.of());
+        Path file = directory.resolve("structure.json");
+        StoredJson.writePrivate(file, structure);
+        var stored = (ObjectNode) Json.mapper().readTree(file);
+        Json.mapper().writeValue(file, stored.without("source"));
+
+        assertThat(ConfigWriter.readServices(directory)).isEqualTo(config.services());
     }
 
     private void disturb() {

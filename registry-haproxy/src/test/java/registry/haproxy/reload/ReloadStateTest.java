@@ -28,11 +28,11 @@ class ReloadStateTest {
     private long workerPid = 7;
     private long loaded = 1 << 8;
     private Worker previous;
-    private ConfigSource source = ConfigSource.of(ConfigReader.parse(Path.of("/in.yaml"), "services: {old: {}}"));
+    private ConfigSource source;
     private ReloadState state = new ReloadState(Path.of("/haproxy.cfg"), structure(loaded), null, now);
 
-    private Structure structure(long version) {
-        return new Structure(version, "", Map.of(), new RouteMaps(Map.of()), "/state", false, source);
+    private static Structure structure(long version) {
+        return new Structure(version, "", Map.of(), new RouteMaps(Map.of()), "/state", false);
     }
 
     private void step(long version) {
@@ -49,7 +49,7 @@ class ReloadStateTest {
                 new Observation.Validation(null),
                 "port in use",
                 false);
-        state = state.next(structure(version), seen, now);
+        state = state.next(structure(version).withSource(source), seen, now);
         previous = worker;
         if (state.action() == ReloadState.Action.RELOAD) {
             requested++;
