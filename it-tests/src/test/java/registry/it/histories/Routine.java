@@ -79,6 +79,7 @@ final class Routine {
     private String gossipKey = Cluster.GOSSIP_KEY;
     private int lastPort = 20_000;
     private Duration downtime = Duration.ZERO;
+    private boolean allowsAlarms;
 
     Routine(Site site, Choices choices) {
         this.site = site;
@@ -120,10 +121,11 @@ final class Routine {
 
     void perform(Step step) throws IOException, InterruptedException {
         downtime = Duration.ZERO;
+        allowsAlarms = step == Step.KILL_AGENT;
         switch (step) {
             case ADD_CHECK -> addCheck();
             case ADD_SLOW_CHECK ->
-                definitions.add(checks.ofInstance(
+                add(checks.ofInstance(
                         choices.pick(definitions.instancesOf(smallestService().name())), SLOW_CHECK_SECONDS));
             case EDIT_CHECK -> editCheck(pickCheck());
             case RENAME_CHECK -> renameCheck(pickCheck());
@@ -150,12 +152,36 @@ final class Routine {
         return downtime;
     }
 
-    private void addCheck() {
+    /** Returns whether the latest step may cause notifications and failures in the health history. */
+    boolean allowsAlarms() {
+        return allowsAlarms;
+    }
+
+    private void addCheck() throws InterruptedException {
         int delaySeconds = choices.oneOf(0, 3);
-        definitions.add(
+        add(
                 choices.chance(30)
                         ? checks.ofNode(pickHost(), delaySeconds)
                         : checks.ofInstance(choices.pick(definitions.instances()), delaySeconds));
+    }
+
+    /** Adds a check. An instance that gets its only check through the API is out of service until that passes. */
+    private void add(Check check) throws InterruptedException {
+        boolean causesOutage = check.usesApi()
+                && check.instance() != null
+                && definitions.checks().stream().noneMatch(other -> other.instance() == check.instance());
+        if (!causesOutage) {
+            definitions.add(check);
+            return;
+        }
+        allowsAlarms = true;
+        site.traffic.setPaused(true);
+        definitions.add(check);
+        site.awaitSettled();
+        // Aliases on other hosts follow a short outage with a delay.
+        site.traffic.awaitRequests();
+        site.awaitSettled();
+        site.traffic.setPaused(false);
     }
 
     private void editCheck(Check check) {

@@ -17,7 +17,8 @@ import registry.it.histories.Routine.Step;
  * <ol>
  *   <li>No request has failed or reached a backup, and no sticky client has moved.
  *   <li>The site settles, and the health summary then has no problem.
- *   <li>No notification was sent and the health history shows no failure, unless the step killed an agent.
+ *   <li>No notification was sent and the health history shows no failure, unless the step
+ *       {@linkplain Routine#allowsAlarms allows that}.
  * </ol>
  */
 final class RoutineHistory {
@@ -114,7 +115,7 @@ final class RoutineHistory {
             site.balancer.awaitStickTableKeys(keys);
             site.traffic.setAnonymous(false);
         }
-        verify(/* allowsAlarms= */ step == Step.KILL_AGENT);
+        verify(routine.allowsAlarms());
     }
 
     private interface Action {

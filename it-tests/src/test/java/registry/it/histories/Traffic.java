@@ -50,6 +50,7 @@ final class Traffic implements AutoCloseable {
     private final Queue<String> violations = new ConcurrentLinkedQueue<>();
     private @Nullable Node host;
     private volatile boolean isStopped;
+    private volatile boolean isPaused;
     private volatile String departing = "";
 
     Traffic(CertificateAuthority authority) {
@@ -99,6 +100,12 @@ final class Traffic implements AutoCloseable {
      */
     void setDeparting(String instanceId) {
         departing = instanceId;
+    }
+
+    /** Stops or resumes the requests. Clients resume with new connections, and may then move once. */
+    void setPaused(boolean isPaused) {
+        this.isPaused = isPaused;
+        clients.forEach(Client::forgetInstance);
     }
 
     /** Returns the addresses that the stick tables must contain. */
@@ -184,7 +191,16 @@ final class Traffic implements AutoCloseable {
             this.isAnonymous = isAnonymous;
         }
 
+        /** Blocks until the current request is complete. */
+        synchronized void forgetInstance() {
+            disconnect();
+            lastInstance = null;
+        }
+
         synchronized void send() {
+            if (isPaused) {
+                return;
+            }
             Instant sentAt = Instant.now();
             String problem;
             try {

@@ -3,6 +3,7 @@ package registry.agent.local;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
@@ -14,6 +15,9 @@ import registry.common.task.Clock;
  * The rule for the state in which the checks that one change adds start. A check that would start as critical is
  * {@linkplain HealthCheck#isSilent silent} if its instance or node already existed and had no critical check. Renaming
  * a failing check therefore does not look like a recovery, and a new instance does not look healthy.
+ *
+ * <p>A check that {@linkplain #completesInstance completes the registration of its instance} starts like a new
+ * instance's.
  */
 final class AddedChecks {
     private final LocalTables tables;
@@ -51,7 +55,7 @@ final class AddedChecks {
                 .collect(Collectors.groupingBy(LocalCheck::group));
         byGroup.forEach((group, checks) -> {
             LocalService service = tables.serviceEntry(group);
-            if (service == null ? isNodeNew : service.isNew) {
+            if (service == null ? isNodeNew : (service.isNew || completesInstance(service))) {
                 return;
             }
             boolean wasBlocked = unblockedGroups.contains(group) || hasBlockingCheck(group);
@@ -64,6 +68,20 @@ final class AddedChecks {
             }
         });
         change.services().forEach(service -> service.isNew = false);
+    }
+
+    /**
+     * Returns whether the change registers a check on its own that explicitly starts as critical, or that is the
+     * instance's only one besides maintenance. Some clients register a service and its check in two requests.
+     */
+    private boolean completesInstance(LocalService service) {
+        LocalCheck check = change.created().getFirst();
+        if (!change.services().isEmpty() || check.source != LocalState.Source.API) {
+            return false;
+        }
+        return CheckStatus.parse(check.definition.status()).equals(Optional.of(CheckStatus.CRITICAL))
+                || tables.desiredState(service.group()).checks().stream()
+                        .allMatch(each -> each.isMaintenance() || each.checkId().equals(check.id()));
     }
 
     private boolean hasBlockingCheck(String group) {

@@ -1,5 +1,6 @@
 package registry.agent.local;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static registry.agent.local.LocalFixture.await;
 import static registry.agent.local.LocalFixture.files;
@@ -28,6 +29,7 @@ import registry.agent.config.ServiceDefinition;
 import registry.api.CheckStatus;
 import registry.api.HealthCheck;
 import registry.api.NodeService;
+import registry.api.json.Json;
 import registry.common.task.VirtualClock;
 
 /** Tests which checks the catalog lists as silent, and when their silence ends. */
@@ -73,6 +75,64 @@ class SilenceTest {
 
         local.restart(files(web("old"), added));
         assertThat(local.state.checks().get("new").output()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "none, '', false", "none, critical, false", "maintenance, '', false",
+        "passing, '', true", "passing, critical, false", "silent, critical, false"
+    })
+    void separatelyRegisteredCheckIsSilentOnlyBesideAnotherAndWithoutStatus(
+            String otherCheck, String status, boolean isSilent) throws Exception {
+        ServiceDefinition web = switch (otherCheck) {
+            case "passing" -> web("old");
+            case "silent" -> web("renamed");
+            default -> web();
+        };
+        apply("reload", web);
+        local.state.setMaintenance(ALLOW_ALL, "web", otherCheck.equals("maintenance"), "");
+
+        // The second request repeats the first, and the third edits the check.
+        for (String ttl : List.of("40s", "40s", "50s")) {
+            register("web", "'TTL': '%s', 'Status': '%s'".formatted(ttl, status));
+            assertListedAsSilent("new", isSilent);
+        }
+        for (String method : List.of("reload", "restart")) {
+            apply(method, web);
+            assertListedAsSilent("new", isSilent);
+        }
+        assertThat(listed("new").output()).isEqualTo(isSilent ? SILENT_OUTPUT : "");
+
+        report("new", PASSING, "");
+        register("web", "'TTL': '60s', 'Status': 'critical'");
+        assertThat(listed("new").isPassing()).as("an edit keeps the result").isTrue();
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {"'TCP': '127.0.0.1:1', 'Interval': '1h', 'FailuresBeforeCritical': 2", "'AliasService': 'web'"})
+    void firstCheckOfAnyKindIsNotSilent(String fields) throws Exception {
+        apply("reload", web("renamed"), service("db", "db"));
+
+        register("db", fields);
+
+        assertListedAsSilent("new", false);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"reload", "restart", "api"})
+    void firstCheckInServiceDefinitionIsSilent(String method) throws Exception {
+        apply(method, web());
+        apply(method, web("new"));
+
+        assertListedAsSilent("new", true);
+    }
+
+    @Test
+    void nodeCheckIsSilentEvenIfRegisteredAsCritical() {
+        register("", "'TTL': '40s', 'Status': 'critical'");
+
+        assertListedAsSilent("new", true);
     }
 
     @Test
@@ -193,6 +253,11 @@ class SilenceTest {
             case "restart" -> local.restart(files(services));
             default -> Stream.of(services).forEach(service -> local.state.addService(ALLOW_ALL, service, true));
         }
+    }
+
+    private void register(String serviceId, String fields) {
+        String json = "{'Name': 'new', 'ServiceID': '%s', %s}".formatted(serviceId, fields);
+        local.state.addCheck(ALLOW_ALL, Json.read(json.replace('\'', '"').getBytes(UTF_8), CheckDefinition.class));
     }
 
     private void restartAfter(Duration downtime, Definitions files) throws InterruptedException {
