@@ -16,6 +16,7 @@ import registry.api.HealthSummary.State;
 import registry.api.KvPair;
 import registry.api.Node;
 import registry.api.NodeInfo;
+import registry.api.ServiceEntry;
 import registry.api.json.Json;
 import registry.cli.client.AgentConnection;
 import registry.cli.terminal.CommandException;
@@ -203,7 +204,23 @@ public final class HealthCommands {
                 .add("service", service)
                 .add("states", "");
         List<HealthChange> changes = history(agent, query);
-        return new ServiceDiagnosis(service, summary, changes, allChanges, currentReports(agent), formatter);
+        return new ServiceDiagnosis(
+                service,
+                summary,
+                instancesIfSilent(service, agent),
+                changes,
+                allChanges,
+                currentReports(agent),
+                formatter);
+    }
+
+    /** Reads the instances only if one has a silent check, because the response can be large. */
+    private static List<ServiceEntry> instancesIfSilent(String service, AgentConnection agent) {
+        String path = UrlQuery.path("/v1/health/service/", service);
+        var onlySilent = new UrlQuery().add("filter", SilentInstances.FILTER);
+        return listOrEmpty(agent, path, onlySilent, ServiceEntry[].class).isEmpty()
+                ? List.of()
+                : listOrEmpty(agent, path, new UrlQuery(), ServiceEntry[].class);
     }
 
     /** Returns the reports of running load balancers, unless the KV prefix is too large to read. */

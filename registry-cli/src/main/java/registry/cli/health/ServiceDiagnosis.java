@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.HaproxyReport;
@@ -17,6 +18,7 @@ import registry.api.HealthSummary.Problem;
 import registry.api.HealthSummary.ServiceState;
 import registry.api.HealthSummary.State;
 import registry.api.HealthSummary.Subject;
+import registry.api.ServiceEntry;
 import registry.api.json.Json;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -26,6 +28,7 @@ import tools.jackson.databind.node.ObjectNode;
  *
  * @param service the name of the service
  * @param summary the response of {@code /v1/health/summary?service=NAME}
+ * @param instances the instances of the service, or an empty list unless one has a silent check
  * @param serviceChanges the health history of the service, including its states, newest first
  * @param allChanges the health history of all nodes, newest first
  * @param reports the current status reports of registry-haproxy
@@ -33,6 +36,7 @@ import tools.jackson.databind.node.ObjectNode;
 record ServiceDiagnosis(
         String service,
         HealthSummary summary,
+        List<ServiceEntry> instances,
         List<HealthChange> serviceChanges,
         List<HealthChange> allChanges,
         List<HaproxyReport> reports,
@@ -44,13 +48,17 @@ record ServiceDiagnosis(
 
     @Override
     public State state() {
-        return summary.serviceState(service).map(ServiceState::state).orElse(State.UNKNOWN);
+        return serviceState().map(ServiceState::state).orElse(State.UNKNOWN);
+    }
+
+    private Optional<ServiceState> serviceState() {
+        return summary.serviceState(service).map(entry -> SilentInstances.apply(entry, instances));
     }
 
     @Override
     public List<Line> lines() {
         // The summary includes the service unless it has neither instances nor a problem.
-        ServiceState entry = summary.serviceState(service).orElse(null);
+        ServiceState entry = serviceState().orElse(null);
         var lines = new ArrayList<Line>();
         if (entry == null) {
             lines.add(new Line(state(), service, ": " + noInstancesMessage()));
@@ -59,7 +67,9 @@ record ServiceDiagnosis(
         }
         var otherProblems = new ArrayList<Line>();
         for (Problem problem : problems()) {
-            if (entry != null && repeats(problem, entry)) {
+            if (summary.serviceState(service)
+                    .filter(listed -> repeats(problem, listed))
+                    .isPresent()) {
                 lines.addAll(formatter.advice(problem));
             } else {
                 otherProblems.add(Line.EMPTY);
@@ -130,7 +140,7 @@ record ServiceDiagnosis(
     @Override
     public ObjectNode toJson() {
         ObjectNode json = Json.mapper().createObjectNode().put("Service", service);
-        json.putPOJO("ServiceState", summary.serviceState(service).orElse(null));
+        json.putPOJO("ServiceState", serviceState().orElse(null));
         json.putPOJO("Problems", problems());
         json.putPOJO("Changes", serviceChanges);
         ArrayNode haproxies = json.putArray("HAProxy");

@@ -72,6 +72,7 @@ class ServiceDiagnosisTest {
         return new ServiceDiagnosis(
                         "web",
                         Json.mapper().convertValue(summary, HealthSummary.class),
+                        /* instances= */ List.of(),
                         history,
                         history,
                         List.of(Json.mapper().convertValue(list(reports), HaproxyReport[].class)),

@@ -4,10 +4,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -25,10 +27,13 @@ import registry.api.HealthSummary;
 import registry.api.HealthSummary.Kind;
 import registry.api.HealthSummary.Problem;
 import registry.api.KvWrite;
+import registry.api.NodeService;
+import registry.api.ServiceEntry;
 import registry.api.Session;
 import registry.api.json.Json;
 import registry.cli.CommandLine;
 import registry.common.acl.Authorizer;
+import registry.common.client.UrlQuery;
 import registry.common.identity.BootstrapVote;
 import registry.common.identity.ClusterNotes;
 import registry.common.identity.FailureTimeouts;
@@ -36,6 +41,7 @@ import registry.common.identity.MembershipView;
 import registry.common.identity.MembershipView.Peer;
 import registry.common.identity.ServerStatus;
 import registry.server.catalog.CatalogOp;
+import registry.server.catalog.CatalogTable;
 import registry.server.feature.HeapAdmission.Pressure;
 import registry.server.feature.HeapAdmission.Usage;
 import registry.server.fsm.Features;
@@ -65,6 +71,7 @@ class WhyCoverageTest {
     private final List<ServerStatus> statuses = new ArrayList<>();
     private final List<Usage> heaps = new ArrayList<>();
     private final TreeMap<String, Servers.Absent> unavailable = new TreeMap<>();
+    private Duration age = Duration.ofMinutes(10);
     private State state = State.empty().withFeatureLevel(Features.SUPPORTED_LEVEL);
 
     @AutoClose
@@ -217,6 +224,43 @@ class WhyCoverageTest {
                 .hasSize(metadata.size());
     }
 
+    /** The instance on app1 has a silent check, which the summary excuses for five minutes. */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            web | passing  | 10  | 0 | web is healthy: 1 of 2 instances passing
+            web | warning  | 10  | 1 | web is degraded: 0 of 2 instances passing, 1 warning
+            web | critical | 10  | 2 | web is down: 0 of 2 instances passing
+            ''  | critical | 10  | 2 | web is down: 0 of 2 instances passing
+            web | passing  | 600 | 1 | web is degraded: 1 of 2 instances passing
+            """)
+    void namesSilentCheckAndDoesNotCountItsInstanceAsPassing(
+            String owner, String otherInstance, int silentSeconds, int code, String heading) {
+        age = Duration.ofSeconds(silentSeconds);
+        check("app2", "web", "web", otherInstance);
+        check("app1", owner, "new", "critical", HealthCheck.SILENT_OUTPUT);
+        List<ServiceEntry> entries = Stream.of("app1", "app2")
+                .map(node -> new ServiceEntry(
+                        null,
+                        NodeService.of("web-1", "web", List.of(), null, 80),
+                        Stream.of("web", "new")
+                                .map(id -> CatalogTable.check(state, node, id))
+                                .filter(Objects::nonNull)
+                                .toList()))
+                .toList();
+        String body = new String(Json.write(entries), UTF_8);
+        var onlySilent = new UrlQuery().add("filter", "Checks.Output == \"" + HealthCheck.SILENT_OUTPUT + "\"");
+        line.on("GET /v1/health/service/web" + onlySilent.add("stale", "").encoded(), 200, body)
+                .on("GET /v1/health/service/web?stale=", 200, body);
+
+        CommandLine.Result result = why("web");
+        assertThat(result.out())
+                .startsWith(heading)
+                .containsOnlyOnce("instances passing")
+                .containsOnlyOnce("web-1 on app1: check new is critical")
+                .contains("No result yet");
+        assertThat(result.code()).isEqualTo(code);
+    }
+
     private CommandLine.Result why(String argument) {
         String service = argument.startsWith("-") ? "" : argument;
         String request = "GET /v1/health/summary" + (service.isEmpty() ? "" : "?service=" + service);
@@ -225,7 +269,7 @@ class WhyCoverageTest {
     }
 
     private HealthSummary summary(String service) {
-        Instant now = START.plusSeconds(600);
+        Instant now = START.plus(age);
         Authorizer caller = Authorizer.ALLOW_ALL;
         List<Problem> others = new ArrayList<>(MemberFindings.of(members, caller, now));
         others.addAll(ClusterFindings.of(foreign, statuses, caller, now));
@@ -302,12 +346,17 @@ class WhyCoverageTest {
     }
 
     private void check(String node, String service, String id, String status) {
+        check(node, service, id, status, "");
+    }
+
+    private void check(String node, String service, String id, String status, String output) {
         String instanceId = service.isEmpty() ? "" : service + "-1";
         String instance = service.isEmpty() ? "null" : "{'ID': '%s', 'Service': '%s'}".formatted(instanceId, service);
         String registration = """
                 {'Node': '%s', 'Address': '10.0.0.1', 'Service': %s,
-                 'Checks': [{'Node': '%1$s', 'ServiceID': '%s', 'CheckID': '%s', 'Name': 'check', 'Status': '%s'}]}
-                """.formatted(node, instance, instanceId, id, status);
+                 'Checks': [{'Node': '%1$s', 'ServiceID': '%s', 'CheckID': '%s', 'Name': 'check', 'Status': '%s',
+                             'Output': '%s'}]}
+                """.formatted(node, instance, instanceId, id, status, output);
         apply(new CatalogOp.Register(Json.read(json(registration), CatalogRegistration.class)));
     }
 
