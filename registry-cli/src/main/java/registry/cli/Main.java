@@ -54,6 +54,7 @@ import registry.common.client.UrlQuery;
 import registry.common.os.AsyncLogStream;
 import registry.common.os.DurableFiles;
 import registry.common.os.HostEnvironment;
+import registry.common.task.SchedulerThreads;
 
 /** The entry point of {@code registry}: finds the subcommand and passes its arguments to it. */
 public final class Main {
@@ -255,6 +256,7 @@ public final class Main {
                 System.setProperty("jdk.virtualThreadScheduler.parallelism", "2");
             }
             AsyncLogStream.replaceStandardOutputs(AgentLog::logDroppedLines);
+            SchedulerThreads.start();
         } else {
             StandardOutput.install();
         }

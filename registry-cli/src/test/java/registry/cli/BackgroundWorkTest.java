@@ -41,11 +41,9 @@ class BackgroundWorkTest {
     private static final Set<String> PLATFORM_THREAD_OWNERS = Set.of(
             // Thread pools
             "SystemClock",
-            "DiskIo",
+            "PlatformThreadPool",
             "AsyncLogStream",
-            "ExpensiveWork",
             "GceSource",
-            "HostLookups",
             "SystemResolver",
             // Listeners and timers that must run while all carrier threads are busy
             "AuthenticatingServerSocket",
@@ -59,13 +57,10 @@ class BackgroundWorkTest {
             // The output of commands, which may be endless
             "DockerCheck",
             "OutputTail",
-            // The input of a command, which may never read it
-            "ScriptWatchHandler",
             // A lookup that may hang, and that its caller abandons after a timeout
             "AutoJoinEntry",
             // The threads that JRaft needs
             "JraftNode",
-            "JraftOptions",
             "RaftConnections",
             "SnapshotDownloader",
             // The terminal, signals and standard input

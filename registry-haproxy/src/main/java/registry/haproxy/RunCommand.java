@@ -8,6 +8,7 @@ import registry.common.cli.Flags;
 import registry.common.os.AsyncLogStream;
 import registry.common.os.Libc;
 import registry.common.os.SignalHandler;
+import registry.common.task.SchedulerThreads;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.InvalidConfigException;
 
@@ -19,6 +20,7 @@ final class RunCommand {
 
     static int run(Flags flags) throws IOException, InterruptedException {
         Libc.preload();
+        SchedulerThreads.start();
         var started = new CompletableFuture<HaproxyController>();
         onSignal("HUP", () -> reloadConfig(flags, started.join()));
         onSignal("USR1", () -> log.info("status report: {}", started.join().report()));

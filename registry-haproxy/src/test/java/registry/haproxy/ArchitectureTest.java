@@ -68,11 +68,11 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAPackage("registry.common.cli..");
 
-    /** The listed classes run watches, name lookups, HTTP requests and the shutdown hook. */
+    /** The listed classes run watches, HTTP requests and the shutdown hook. */
     @ArchTest
     static final ArchRule onlyListedClassesStartThreads = noClasses()
             .that()
-            .haveNameNotMatching(".*\\.(CatalogWatches|HaproxyController|HostResolver|RunCommand|StatusServer)")
+            .haveNameNotMatching(".*\\.(CatalogWatches|HaproxyController|RunCommand|StatusServer)")
             .should()
             .accessTargetWhere(
                     isJdkMember(

@@ -57,7 +57,6 @@ final class WriteBehindBuffer {
         Batch batch = next == null ? new Batch() : next;
         batch.rows.putAll(rows);
         if (writing == null) {
-            // If no thread can be started, the next call must try again.
             DiskIo.EXECUTOR.execute(() -> drain(batch));
             writing = batch;
         } else {

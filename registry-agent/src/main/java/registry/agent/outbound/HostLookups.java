@@ -9,10 +9,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import registry.common.task.PlatformThreadPool;
 
 /**
  * DNS lookups with a timeout. As in Go, the callers that need the same name at the same time share one lookup, which
@@ -23,8 +23,7 @@ final class HostLookups {
     static final int MAX_PENDING = 500;
 
     /** Platform threads, because the system resolver can block indefinitely and would pin a carrier thread. */
-    private static final ExecutorService THREADS = Executors.newCachedThreadPool(
-            Thread.ofPlatform().name("check-resolver").daemon().factory());
+    private static final ExecutorService THREADS = new PlatformThreadPool("check-resolver", Duration.ofMinutes(1));
 
     interface Resolver {
         List<InetAddress> resolve(String host) throws UnknownHostException;

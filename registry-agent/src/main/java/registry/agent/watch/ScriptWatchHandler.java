@@ -60,7 +60,7 @@ public record ScriptWatchHandler(
             process.handle().ifPresent(onStart);
             byte[] input = Json.write(result);
             // A write to a full pipe ignores both the timeout and interrupts.
-            Thread.ofPlatform().name("command-input").daemon().start(() -> writeInput(process, input));
+            DiskIo.EXECUTOR.execute(() -> writeInput(process, input));
             if (timeout != null && !process.waitFor(timeout)) {
                 throw new IOException("timed out after " + GoDuration.format(timeout));
             }

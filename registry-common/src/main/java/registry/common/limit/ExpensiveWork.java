@@ -1,13 +1,11 @@
 package registry.common.limit;
 
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.Executor;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import registry.api.ApiException;
+import registry.common.task.PlatformThreadPool;
 
 /**
  * The executor for reads that may use seconds of CPU time, such as reads with a filter. They run on platform threads,
@@ -15,7 +13,7 @@ import registry.api.ApiException;
  */
 public final class ExpensiveWork {
 
-    private static final long THREAD_IDLE_TIMEOUT_SECONDS = 5;
+    private static final Duration THREAD_IDLE_TIMEOUT = Duration.ofSeconds(5);
 
     private static final int HALF_OF_CPUS = Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
 
@@ -25,13 +23,7 @@ public final class ExpensiveWork {
     private static final ClientQuota BY_AGENT = new ClientQuota(4L * HALF_OF_CPUS, 2L * HALF_OF_CPUS);
 
     /** The thread pool, whose size {@link #BY_AGENT} limits. */
-    private static final Executor THREADS = new ThreadPoolExecutor(
-            0,
-            Integer.MAX_VALUE,
-            THREAD_IDLE_TIMEOUT_SECONDS,
-            TimeUnit.SECONDS,
-            new SynchronousQueue<>(),
-            Thread.ofPlatform().name("expensive-read-", 0).daemon().factory());
+    private static final PlatformThreadPool THREADS = new PlatformThreadPool("expensive-read", THREAD_IDLE_TIMEOUT);
 
     private ExpensiveWork() {}
 
@@ -47,7 +39,7 @@ public final class ExpensiveWork {
         try (var _ = BY_CLIENT.acquire(client, 1);
                 var _ = BY_AGENT.acquire(agent, 1)) {
             // The wait is deliberately uninterruptible, because the permits must be held until the read has finished.
-            return CompletableFuture.supplyAsync(read, THREADS).join();
+            return CompletableFuture.supplyAsync(read, THREADS::executeOrRun).join();
         } catch (CompletionException e) {
             throw e.getCause() instanceof RuntimeException cause ? cause : e;
         } catch (InterruptedException e) {

@@ -76,7 +76,7 @@ public final class IpAddresses {
      */
     public static List<InetAddress> resolveTarget(String host) throws UnknownHostException {
         var targets = new ArrayList<InetAddress>();
-        for (InetAddress address : InetAddress.getAllByName(host)) {
+        for (InetAddress address : lookUp(host)) {
             if (!address.isAnyLocalAddress()) {
                 targets.add(address);
             } else if (address instanceof Inet6Address) {
@@ -86,6 +86,15 @@ public final class IpAddresses {
             }
         }
         return List.copyOf(targets);
+    }
+
+    private static InetAddress[] lookUp(String host) throws UnknownHostException {
+        try {
+            return InetAddress.getAllByName(host);
+        } catch (OutOfMemoryError noThread) {
+            // On a virtual thread, the JDK may need a spare carrier for this call.
+            throw new UnknownHostException(host + ": " + noThread.getMessage());
+        }
     }
 
     /** Formats an address. For IPv6, the longest run of zeros is compressed as RFC 5952 specifies. */

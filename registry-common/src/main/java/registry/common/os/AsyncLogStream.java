@@ -61,6 +61,8 @@ public final class AsyncLogStream extends OutputStream {
         this.out = out;
         this.onDropped = onDropped;
         INSTANCES.add(this);
+        // The first write may be about a thread that could not be started.
+        writer.prestartCoreThread();
     }
 
     /** Sets a transformation that all streams apply to each write. */
@@ -84,9 +86,7 @@ public final class AsyncLogStream extends OutputStream {
     public static void awaitWritten() {
         try {
             for (AsyncLogStream output : INSTANCES) {
-                if (output.writer.getPoolSize() > 0) {
-                    output.writer.submit(() -> {}).get(1, TimeUnit.SECONDS);
-                }
+                output.writer.submit(() -> {}).get(1, TimeUnit.SECONDS);
             }
         } catch (InterruptedException | ExecutionException | TimeoutException e) {
             // The destination has stalled, so the remaining writes are lost.

@@ -50,7 +50,7 @@ public final class ChildProcess extends Process {
         long startNanos = System.nanoTime();
         var started = new CompletableFuture<ChildProcess>();
         // Both native calls block, and would pin the carrier of a virtual thread.
-        DiskIo.EXECUTOR.execute(() -> {
+        boolean hasThread = DiskIo.EXECUTOR.tryExecute(() -> {
             try {
                 PosixSpawn.Child child = PosixSpawn.start(command, isSessionLeader, PosixSpawn.HAS_CLOSE_FROM);
                 var process = new ChildProcess(child, startNanos);
@@ -61,6 +61,10 @@ public final class ChildProcess extends Process {
                 started.completeExceptionally(e);
             }
         });
+        if (!hasThread) {
+            // Waiting for a thread would leave a check with its previous result.
+            throw new ThreadLimitException();
+        }
         try {
             return started.join();
         } catch (CompletionException e) {

@@ -1,12 +1,10 @@
 package registry.common.os;
 
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.Executor;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import registry.common.task.PlatformThreadPool;
 
 /**
  * Moves disk operations from virtual threads to platform threads.
@@ -17,13 +15,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DiskIo {
     /** Runs each task on a platform thread. Threads are created on demand and exit when idle. */
-    public static final Executor EXECUTOR = new ThreadPoolExecutor(
-            0,
-            Integer.MAX_VALUE,
-            10,
-            TimeUnit.SECONDS,
-            new SynchronousQueue<>(),
-            Thread.ofPlatform().name("disk-io").daemon().factory());
+    public static final PlatformThreadPool EXECUTOR = new PlatformThreadPool("disk-io", Duration.ofSeconds(10));
 
     /** A disk operation with a result. */
     public interface Operation<T extends @Nullable Object, E extends Exception> {
@@ -39,8 +31,8 @@ public final class DiskIo {
 
     /**
      * Runs the operation on a platform thread and returns its result or rethrows its exception. If the caller is a
-     * platform thread, the operation runs directly. If the caller is a virtual thread, it waits uninterruptibly for the
-     * result.
+     * platform thread, or no thread can be started, the operation runs directly. Otherwise, the caller waits
+     * uninterruptibly for the result.
      */
     @SuppressWarnings("unchecked") // The operation can only throw E or an unchecked exception.
     public static <T extends @Nullable Object, E extends Exception> T call(Operation<T, E> operation) throws E {
@@ -48,7 +40,7 @@ public final class DiskIo {
             return operation.call();
         }
         var result = new CompletableFuture<T>();
-        EXECUTOR.execute(() -> {
+        EXECUTOR.executeOrRun(() -> {
             try {
                 result.complete(operation.call());
             } catch (Throwable e) {

@@ -42,10 +42,19 @@ public final class DurableFiles {
         }
     }
 
+    private static void fsync(FileChannel channel) throws IOException {
+        try {
+            channel.force(true);
+        } catch (OutOfMemoryError noThread) {
+            // On a virtual thread, the JDK may need a spare carrier for this call.
+            throw new ThreadLimitException();
+        }
+    }
+
     /** Fsyncs a directory, which makes its entries durable. */
     public static void syncDirectory(Path dir) throws IOException {
         try (var channel = FileChannel.open(dir, StandardOpenOption.READ)) {
-            channel.force(true);
+            fsync(channel);
         }
     }
 
@@ -87,7 +96,7 @@ public final class DurableFiles {
                 channel.write(buffer);
             }
             preparation.apply(temporary);
-            channel.force(true);
+            fsync(channel);
         } catch (IOException e) {
             // Do not leave a partial file on a full disk.
             Files.deleteIfExists(temporary);
@@ -105,7 +114,7 @@ public final class DurableFiles {
      */
     public static void rename(Path source, Path target) throws IOException {
         try (var channel = FileChannel.open(source, StandardOpenOption.WRITE)) {
-            channel.force(true);
+            fsync(channel);
         }
         Files.move(source, target, StandardCopyOption.ATOMIC_MOVE);
         syncDirectory(Objects.requireNonNull(target.toAbsolutePath().getParent()));

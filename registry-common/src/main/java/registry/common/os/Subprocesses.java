@@ -98,15 +98,15 @@ public final class Subprocesses {
             List<String> key, ChildProcess process, OutputTail output, Completion completion)
             throws IOException, InterruptedException {
         InputStream pipe = process.getInputStream();
-        CountDownLatch end = output.startReading(pipe);
         try {
+            CountDownLatch end = output.startReading(pipe);
             boolean isComplete = completion.await();
             if (!isComplete) {
                 kill(key, process);
             }
             awaitOutput(end, pipe);
             return isComplete ? OptionalInt.of(process.exitValue()) : OptionalInt.empty();
-        } catch (InterruptedException e) {
+        } catch (InterruptedException | RuntimeException | Error e) {
             kill(key, process);
             throw e;
         }
@@ -231,7 +231,15 @@ public final class Subprocesses {
             return;
         }
         List<ProcessHandle> others = new ArrayList<>();
-        process.handle().ifPresent(leader -> leader.descendants().forEach(others::add));
+        try {
+            process.handle().ifPresent(leader -> leader.descendants().forEach(others::add));
+        } catch (RuntimeException e) {
+            // This happens at the limit of open files. The signal to the process group needs none.
+            log.warn(
+                    "failed to list the child processes of a command: pid={} error=\"{}\"",
+                    process.pid(),
+                    e.toString());
+        }
         process.destroyForcibly();
         others.addAll(session.kill());
         others.forEach(ProcessHandle::destroyForcibly);

@@ -5,7 +5,6 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.function.BiConsumer;
@@ -34,8 +33,7 @@ final class SystemClock implements Clock {
     }
 
     static Clock withPlatformThreads() {
-        Executor pool =
-                Executors.newCachedThreadPool(Thread.ofPlatform().daemon().factory());
+        Executor pool = new PlatformThreadPool("task", Duration.ofMinutes(1));
         return new SystemClock((name, task) -> pool.execute(() -> {
             Thread.currentThread().setName(name);
             task.run();

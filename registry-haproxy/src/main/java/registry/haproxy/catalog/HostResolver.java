@@ -13,7 +13,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -21,6 +20,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import registry.common.task.Clock;
 import registry.common.task.Loop;
+import registry.common.task.PlatformThreadPool;
 import registry.haproxy.config.ControllerConfig.ServiceConfig;
 
 /**
@@ -38,8 +38,8 @@ final class HostResolver implements AutoCloseable {
      * Platform threads for lookups, because a lookup blocks in native code and would pin the carrier of a virtual
      * thread.
      */
-    private static final ExecutorService LOOKUP_THREADS = Executors.newCachedThreadPool(
-            Thread.ofPlatform().name("host-resolver").daemon().factory());
+    private static final ExecutorService LOOKUP_THREADS =
+            new PlatformThreadPool("host-resolver", Duration.ofMinutes(1));
 
     private final ServiceConfig service;
     private final Clock clock;

@@ -29,6 +29,7 @@ import registry.common.os.DurableFiles;
 import registry.common.os.OutputTail;
 import registry.common.os.StillRunningException;
 import registry.common.os.Subprocesses;
+import registry.common.os.ThreadLimitException;
 import registry.haproxy.config.AtomicFile;
 import registry.haproxy.config.ControllerConfig;
 import registry.haproxy.config.ControllerConfig.HaproxyConfig;
@@ -232,7 +233,7 @@ public final class ConfigFile {
                 command.environment().putAll(runningVariables());
                 List<String> key = List.of(haproxy.installation().binary(), "-c");
                 exit = Subprocesses.run(key, command, validationTimeout, tail);
-            } catch (StillRunningException e) {
+            } catch (StillRunningException | ThreadLimitException e) {
                 throw new IOException("haproxy -c: " + e.getMessage(), e);
             } catch (IOException e) {
                 // The binary may be missing because HAProxy runs in another container. In that

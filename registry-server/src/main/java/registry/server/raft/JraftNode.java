@@ -138,6 +138,8 @@ public final class JraftNode implements AutoCloseable {
         this.snapshots = storage.snapshots();
         this.members = new RaftMembers(config, node, self, services, listener);
         this.snapshotPolicy = new SnapshotPolicy(config.options().raftSnapshotBytes(), this::requestSnapshot);
+        // Start the thread now. If that failed during a snapshot, JRaft would never take another.
+        snapshotThread.execute(() -> {});
         this.fsm = new JraftStateMachine(
                 stateMachine,
                 snapshotThread,

@@ -6,11 +6,10 @@ import com.alipay.sofa.jraft.option.NodeOptions;
 import com.alipay.sofa.jraft.option.RaftOptions;
 import com.alipay.sofa.jraft.rpc.ProtobufMsgFactory;
 import com.alipay.sofa.jraft.util.ThreadPoolsFactory;
+import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import registry.common.os.SignalHandler;
+import registry.common.task.PlatformThreadPool;
 import registry.server.config.ServerConfig;
 
 /** The configuration of JRaft. */
@@ -56,14 +55,7 @@ final class JraftOptions {
         // failure would only be logged.
         ProtobufMsgFactory.load();
         ThreadPoolsFactory.registerThreadPool(
-                GROUP,
-                new ThreadPoolExecutor(
-                        0,
-                        64,
-                        10,
-                        TimeUnit.SECONDS,
-                        new SynchronousQueue<>(),
-                        Thread.ofPlatform().daemon().name("raft-work-", 0).factory()));
+                GROUP, new PlatformThreadPool("raft-work", Duration.ofSeconds(10), /* maxThreads= */ 64));
     }
 
     private JraftOptions() {}

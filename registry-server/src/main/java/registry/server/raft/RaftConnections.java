@@ -446,6 +446,8 @@ final class RaftConnections implements AutoCloseable {
                 executor.execute(handling);
             } catch (RejectedExecutionException closed) {
                 request.reject("stopping");
+            } catch (OutOfMemoryError noThread) {
+                request.reject("the receiving server failed to start a thread");
             }
         }
 

@@ -170,8 +170,12 @@ public final class RaftTimers implements RaftTimerFactory {
     }
 
     private static final class HeartbeatScheduler extends TimerManager {
+        private static final long RETRY_DELAY_MILLIS = 100;
+
         HeartbeatScheduler() {
             super(1, "raft-heartbeat-");
+            // Start the thread now. A failure to start it would interrupt a new leader's setup.
+            var _ = super.schedule(() -> {}, 0, TimeUnit.NANOSECONDS);
         }
 
         /**
@@ -183,7 +187,19 @@ public final class RaftTimers implements RaftTimerFactory {
             long nanos = unit.toNanos(delay);
             long grid = Math.max(1, Long.highestOneBit(nanos) / 2);
             long offsetNanos = Math.floorMod(System.nanoTime() + nanos + grid / 2, grid) - grid / 2;
-            return super.schedule(command, nanos - offsetNanos, TimeUnit.NANOSECONDS);
+            return super.schedule(() -> runOrRetry(command), nanos - offsetNanos, TimeUnit.NANOSECONDS);
+        }
+
+        /**
+         * JRaft passes each heartbeat to a pool of its own, and schedules the next only after the response. One lost
+         * task would end a follower's heartbeats.
+         */
+        private void runOrRetry(Runnable command) {
+            try {
+                command.run();
+            } catch (OutOfMemoryError noThread) {
+                var _ = schedule(command, RETRY_DELAY_MILLIS, TimeUnit.MILLISECONDS);
+            }
         }
 
         @Override
