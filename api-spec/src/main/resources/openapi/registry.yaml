@@ -4768,8 +4768,8 @@ components:
         Backend: {type: string, description: Name of the backend. Empty if the report does not say whether there is one.}
         State:
           type: string
-          enum: [stopped, silent, incomplete, unsupported, outdated, draining, drained, pending, ready]
-          description: An instance in maintenance is `draining` while it has a connection or can get one, and then `drained`. Any other is `ready` if it passes its checks, and is up in HAProxy or would get no traffic from the backend. Otherwise it is `pending`. The other values mean that the HAProxy has `stopped` or is `silent`, or that its report is too large (`incomplete`), is from an older version (`unsupported`) or predates the instance's last change (`outdated`).
+          enum: [stopped, silent, incomplete, outdated, draining, drained, pending, ready]
+          description: An instance in maintenance is `draining` while it has a connection or can get one, and then `drained`. Any other is `ready` if it passes its checks, and is up in HAProxy or would get no traffic from the backend. Otherwise it is `pending`. The other values mean that the HAProxy has `stopped` or is `silent`, or that its report is too large (`incomplete`) or predates the instance's last change (`outdated`).
     Recheck:
       type: object
       description: The progress of checking an instance again.

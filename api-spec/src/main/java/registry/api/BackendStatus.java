@@ -18,8 +18,6 @@ public record BackendStatus(String node, String backend, State state) {
         SILENT,
         /** The report is too large to be stored or evaluated completely. */
         INCOMPLETE,
-        /** The report is from a version of registry-haproxy that does not say what it has applied. */
-        UNSUPPORTED,
         /** The report predates the instance's last change. */
         OUTDATED,
         /** The instance is in maintenance, but has a connection or can still get one. */

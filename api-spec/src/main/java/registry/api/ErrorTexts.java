@@ -16,9 +16,6 @@ public final class ErrorTexts {
     /** The start of the message that rejects a new agent under the name of a protected node. */
     public static final String NAME_RESERVED = "the node name belongs to another installation";
 
-    /** The start of a server's response to a route that its version lacks. */
-    public static final String UNKNOWN_ROUTE = "rpc: can't find method ";
-
     public static final String REMOTE_SCRIPTS_DISABLED =
             "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true";
 
@@ -27,10 +24,6 @@ public final class ErrorTexts {
     /** Returns whether a request failed because the agent could not reach a leader. */
     public static boolean reportsNoLeader(String text) {
         return text.contains(NO_LEADER);
-    }
-
-    public static boolean reportsUnknownRoute(String text) {
-        return text.contains(UNKNOWN_ROUTE);
     }
 
     public static boolean reportsReservedName(String text) {

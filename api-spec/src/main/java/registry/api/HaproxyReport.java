@@ -213,7 +213,7 @@ public record HaproxyReport(
      *     expire.
      * @param excluded the instances that the backend selects, but that are unhealthy, in maintenance, or standbys of a
      *     single writer. Each has the form {@code NODE/ID}.
-     * @param applied null if the report is from an older version of registry-haproxy
+     * @param applied {@link Applied#NONE} if a stored report lacks the field
      */
     @JsonNaming(LowerCamelCaseStrategy.class)
     public record Backend(
@@ -244,8 +244,9 @@ public record HaproxyReport(
             List<Server> servers,
             @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> excluded,
             List<Route> routes,
-            @Nullable Applied applied) {
+            Applied applied) {
         public Backend {
+            applied = Objects.requireNonNullElse(applied, Applied.NONE);
             failureImpact = Objects.requireNonNullElse(failureImpact, Impact.NONE);
         }
 
@@ -293,7 +294,7 @@ public record HaproxyReport(
             return copy(lastResponseAt, applied);
         }
 
-        private Backend copy(@Nullable Instant lastResponseAt, @Nullable Applied applied) {
+        private Backend copy(@Nullable Instant lastResponseAt, Applied applied) {
             return new Backend(
                     key,
                     service,
@@ -361,7 +362,7 @@ public record HaproxyReport(
             public List<Server> servers = List.of();
             public List<String> excluded = List.of();
             public List<Route> routes = List.of();
-            public @Nullable Applied applied;
+            public Applied applied = Applied.NONE;
 
             private Builder() {}
 

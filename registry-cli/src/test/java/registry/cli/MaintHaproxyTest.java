@@ -36,7 +36,6 @@ class MaintHaproxyTest {
     @ParameterizedTest
     @CsvSource({
         "SILENT, has stopped reporting, systemctl restart registry-haproxy",
-        "UNSUPPORTED, older version, systemctl restart registry-haproxy",
         "INCOMPLETE, too large, registry status",
         "OUTDATED, has not applied, registry-haproxy status",
         "READY, has not applied, registry-haproxy status",
@@ -85,19 +84,14 @@ class MaintHaproxyTest {
         assertThat(drain("1s").err()).containsOnlyOnce("Waiting: HAProxy on lb2 (backend web) is still draining");
     }
 
-    @ParameterizedTest
-    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
-            200 | []                                             | no HAProxy reports a backend for web
-            404 | ""                                             | older version
-            400 | rpc: can't find method GET /v1/health/haproxy/ | older version
-            """)
-    void changesNothingIfNoBackendCanConfirm(int status, String body, String cause) {
-        line.on(BACKENDS, status, body);
+    @Test
+    void changesNothingIfNoBackendCanConfirm() {
+        line.on(BACKENDS, 200, "[]");
 
         var result = drain("1m");
 
         assertThat(result.code()).isOne();
-        assertThat(result.err()).contains(cause);
+        assertThat(result.err()).contains("no HAProxy reports a backend for web");
         assertThat(line.requests()).doesNotContain(ENABLE);
     }
 

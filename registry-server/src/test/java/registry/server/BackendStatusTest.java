@@ -83,12 +83,16 @@ class BackendStatusTest {
     }
 
     @Test
-    void reportOfOlderVersionOrReplacedClusterConfirmsNothing() {
+    void reportWithoutIndexOrFromReplacedClusterConfirmsNothing() {
         setMaintenance(true);
-        publish("lb1", backend("web", null, null), _ -> {});
+        store("lb1", """
+                {"node": "lb1", "pid": 1, "serving": true, "services": [{"key": "web", "service": "web"}]}
+                """.getBytes(UTF_8));
         publish("lb2", backend("web", null, new Applied(index() + 1_000, List.of(), List.of())), _ -> {});
 
-        assertThat(states()).containsExactly(State.UNSUPPORTED, State.OUTDATED);
+        assertThat(states()).containsExactly(State.OUTDATED, State.OUTDATED);
+        setMaintenance(false);
+        assertThat(states()).containsExactly(State.OUTDATED, State.OUTDATED);
     }
 
     @Test
@@ -186,7 +190,10 @@ class BackendStatusTest {
             r.services = List.of(backend);
             changes.accept(r);
         });
-        byte[] value = Json.write(report.publishedBy(node, Instant.now()));
+        store(node, Json.write(report.publishedBy(node, Instant.now())));
+    }
+
+    private void store(String node, byte[] value) {
         admin.kv(new KvWrite(KvWrite.Verb.LOCK, HaproxyReport.KV_PREFIX + node, value, 0, 0, sessions.get(node)));
     }
 

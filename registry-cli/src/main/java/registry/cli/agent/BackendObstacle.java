@@ -22,10 +22,6 @@ record BackendObstacle(String cause, String advice) {
                 new BackendObstacle(
                         "the report of " + haproxy + " is too large to be complete",
                         "A report holds up to 500 backends. To see other limits, run: registry status");
-            case UNSUPPORTED ->
-                new BackendObstacle(
-                        haproxy + " has an older version of registry-haproxy, which cannot confirm the change",
-                        "Upgrade it, and run on that node: systemctl restart registry-haproxy");
             case DRAINING ->
                 status.backend().isEmpty()
                         ? new BackendObstacle(

@@ -10,7 +10,6 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import registry.api.AgentService;
 import registry.api.BackendStatus;
-import registry.api.ErrorTexts;
 import registry.api.HealthCheck;
 import registry.api.HealthSummary;
 import registry.api.Node;
@@ -194,14 +193,10 @@ final class ConfirmedMaintenance {
         }
     }
 
-    /** Fails early if a backend can never confirm the change. Before a return, waits for new check results. */
+    /** Fails early if no HAProxy reports the service. Before a return, waits for new check results. */
     private void prepare(LocalInstance instance) throws InterruptedException {
         try {
-            for (BackendStatus backend : readBackends(instance)) {
-                if (backend.state() == BackendStatus.State.UNSUPPORTED) {
-                    throw failure(backend);
-                }
-            }
+            var _ = readBackends(instance);
             if (!enable) {
                 var _ = await(this::recheck);
             }
@@ -290,13 +285,8 @@ final class ConfirmedMaintenance {
     /** Returns at least one backend. */
     private List<BackendStatus> readBackends(LocalInstance instance) throws InterruptedException {
         UrlQuery query = consistent().add("node", node()).add("instance", id);
-        Response response = send("GET", UrlQuery.path("/v1/health/haproxy/", instance.name()), query);
-        if (response.status() == 404 || (!response.isOk() && ErrorTexts.reportsUnknownRoute(response.text()))) {
-            throw failure("this agent or the leader has an older version, which does not support -haproxy\n"
-                    + "To see the versions, run: registry members -detailed");
-        }
-        List<BackendStatus> backends =
-                List.of(decode(agent.requireOk(errorPrefix, response).body(), BackendStatus[].class));
+        String path = UrlQuery.path("/v1/health/haproxy/", instance.name());
+        List<BackendStatus> backends = List.of(get(path, query, BackendStatus[].class));
         if (backends.isEmpty()) {
             throw failure("no HAProxy reports a backend for " + instance.name()
                     + "\nTo see the backends of a load balancer, run on its node: registry-haproxy status");

@@ -45,22 +45,20 @@ final class IndexChanges {
 
     static HaproxyReport withoutIndexes(HaproxyReport report) {
         return report.withServices(report.services().stream()
-                .map(each -> each.applied() == null
-                        ? each
-                        : each.withApplied(each.applied().withoutIndex()))
+                .map(each -> each.withApplied(each.applied().withoutIndex()))
                 .toList());
     }
 
     void onWritten(HaproxyReport report) {
         covered.clear();
-        report.services().forEach(backend -> covered.put(backend.key(), indexOf(backend)));
+        report.services().forEach(backend -> covered.put(backend.key(), backend.applied().index()));
     }
 
     /** Returns whether a command may be waiting for an index of this report. Sends a query for each new index. */
     boolean isAwaited(HaproxyReport report, RegistryClient agent) throws InterruptedException {
         for (Backend backend : report.services()) {
             long before = covered.getOrDefault(backend.key(), 0L);
-            long index = indexOf(backend);
+            long index = backend.applied().index();
             if (index < before || (index > before && mayHaveChanged(backend.service(), before, index, agent))) {
                 return true;
             }
@@ -81,9 +79,5 @@ final class IndexChanges {
             // The write that follows reports an unreachable agent.
             return true;
         }
-    }
-
-    private static long indexOf(Backend backend) {
-        return backend.applied() == null ? 0 : backend.applied().index();
     }
 }

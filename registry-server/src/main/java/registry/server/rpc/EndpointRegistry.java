@@ -7,7 +7,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import registry.api.ApiException;
-import registry.api.ErrorTexts;
 import registry.common.acl.Authorizer;
 import registry.rpc.ApiResponse;
 import registry.rpc.IgnoredParams;
@@ -92,7 +91,7 @@ public final class EndpointRegistry {
         Binding<?> binding = bindings.get(request.route());
         if (binding == null) {
             throw ApiException.badRequest(
-                    ErrorTexts.UNKNOWN_ROUTE + request.route().name());
+                    "rpc: can't find method " + request.route().name());
         }
         return binding;
     }

@@ -78,10 +78,7 @@ record BackendStatuses(State state, String datacenter, String service, String no
         };
     }
 
-    private BackendStatus.State stateOf(@Nullable Applied applied) {
-        if (applied == null) {
-            return BackendStatus.State.UNSUPPORTED;
-        }
+    private BackendStatus.State stateOf(Applied applied) {
         ServiceEntry entry = entry();
         if (entry == null) {
             return BackendStatus.State.PENDING;
