@@ -12,7 +12,7 @@ import registry.api.json.LowercaseEnums;
  */
 public record BackendStatus(String node, String backend, State state) {
     public enum State {
-        /** The health summary counts the HAProxy as stopped. */
+        /** HAProxy's processes are gone, or the health summary counts it as stopped. */
         STOPPED,
         /** The reports have stopped, but HAProxy may still be serving. */
         SILENT,

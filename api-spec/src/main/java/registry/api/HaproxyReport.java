@@ -24,6 +24,8 @@ import tools.jackson.databind.annotation.JsonNaming;
  *
  * @param node the node of the controller. Like {@code reportedAt}, it is set only in the KV store.
  * @param stopped whether this is the final report of a process that stopped normally
+ * @param processesGone whether it is proven that no process of HAProxy is left. An HAProxy that is merely not
+ *     {@code serving} may be frozen, at its connection limit, or finishing its connections.
  * @param problemBackend the key of the backend whose lack of a server is the {@code problem}
  * @param transitionalServices the services whose backend is being added, or was removed and may still have connections.
  *     {@link Applied#ANY} stands for any service.
@@ -37,6 +39,7 @@ public record HaproxyReport(
         long pid,
         boolean inSync,
         boolean serving,
+        @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean processesGone,
         @Nullable String problem,
         @Nullable Instant problemSince,
         @Nullable String problemBackend,
@@ -126,6 +129,7 @@ public record HaproxyReport(
         public long pid;
         public boolean inSync;
         public boolean serving;
+        public boolean processesGone;
         public @Nullable String problem;
         public @Nullable Instant problemSince;
         public @Nullable String problemBackend;
@@ -153,6 +157,7 @@ public record HaproxyReport(
             pid = report.pid;
             inSync = report.inSync;
             serving = report.serving;
+            processesGone = report.processesGone;
             problem = report.problem;
             problemSince = report.problemSince;
             problemBackend = report.problemBackend;
@@ -180,6 +185,7 @@ public record HaproxyReport(
                     pid,
                     inSync,
                     serving,
+                    processesGone,
                     problem,
                     problemSince,
                     problemBackend,

@@ -127,6 +127,23 @@ class BackendStatusTest {
         assertThat(states()).containsExactly(State.SILENT, State.STOPPED);
     }
 
+    @Test
+    void haproxyThatIsNotServingCountsAsStoppedOnlyIfItsProcessesAreGone() {
+        Backend backend = backend("web", null, current());
+        setMaintenance(true);
+        for (String node : List.of("lb1", "lb2")) {
+            publish(node, backend, r -> {
+                r.serving = false;
+                r.problem = "HAProxy is not responding";
+                r.processesGone = node.equals("lb2");
+            });
+        }
+        assertThat(states()).containsExactly(State.OUTDATED, State.STOPPED);
+
+        publish("lb2", backend, _ -> {});
+        assertThat(states()).containsExactly(State.OUTDATED, State.OUTDATED);
+    }
+
     @ParameterizedTest
     @CsvSource({"web, , 1", "WEB, , 1", "web, dc1, 1", "web, any, 1", "web, dc2, 0", "db, , 0"})
     void listsOnlyBackendsThatCanReachTheInstance(String service, String datacenter, int count) {

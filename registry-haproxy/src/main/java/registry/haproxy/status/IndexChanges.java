@@ -51,7 +51,8 @@ final class IndexChanges {
 
     void onWritten(HaproxyReport report) {
         covered.clear();
-        report.services().forEach(backend -> covered.put(backend.key(), backend.applied().index()));
+        report.services()
+                .forEach(backend -> covered.put(backend.key(), backend.applied().index()));
     }
 
     /** Returns whether a command may be waiting for an index of this report. Sends a query for each new index. */

@@ -48,6 +48,7 @@ public final class StatusBoard {
     private @Nullable String lastError;
     private @Nullable Instant lastErrorAt;
     private boolean isServing;
+    private boolean areProcessesGone;
     private long errors;
     private Map<String, Instant> expiringCertificates = Map.of();
     private volatile HaproxyReport latest = HaproxyReport.of(_ -> {});
@@ -103,6 +104,10 @@ public final class StatusBoard {
         expiringCertificates = Map.copyOf(certificates);
     }
 
+    void setProcessesGone(boolean areGone) {
+        areProcessesGone = areGone;
+    }
+
     public @Nullable String problem() {
         return problem;
     }
@@ -137,6 +142,7 @@ public final class StatusBoard {
             r.pid = ProcessHandle.current().pid();
             r.inSync = inSync;
             r.serving = isServing;
+            r.processesGone = areProcessesGone;
             r.problem = problem;
             r.problemSince = problem == null ? null : lastErrorAt;
             r.problemBackend = problemBackend;

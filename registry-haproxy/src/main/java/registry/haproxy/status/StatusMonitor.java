@@ -88,16 +88,19 @@ public final class StatusMonitor implements AutoCloseable {
     private Duration step(long now) throws IOException {
         PassResult pass = Objects.requireNonNull(latest);
         List<String> outages = new ArrayList<>(Stream.ofNullable(pass.outage()).toList());
+        var processes = ProcessSearch.of(pass.renderer().config());
         if (pass.worker() != null) {
             try (Session session = haproxy.connect()) {
                 errorRates.sample(session, now, clock.now());
                 checkCertificates(pass.worker().pid(), session, now);
                 outages.addAll(connectionProblems(session));
+                processes.calibrate(pass.worker().pid(), session);
             } catch (IOException e) {
                 // The reconciler reports an HAProxy that keeps failing to respond.
                 log.debug("failed to query HAProxy: error=\"{}\"", e.toString());
             }
         }
+        board.setProcessesGone(pass.outage() != null && processes.provesGone(haproxy));
         List<String> problems = new ArrayList<>(outages);
         problems.addAll(pass.problems());
         try {

@@ -70,6 +70,9 @@ record BackendStatuses(State state, String datacenter, String service, String no
             case STOPPED -> BackendStatus.State.STOPPED;
             case SILENT, RESUMING -> BackendStatus.State.SILENT;
             case REPORTING -> {
+                if (balancer.report().processesGone()) {
+                    yield BackendStatus.State.STOPPED;
+                }
                 if (balancer.report().omittedServices() > 0) {
                     yield BackendStatus.State.INCOMPLETE;
                 }
