@@ -15,6 +15,7 @@ import registry.haproxy.config.Distribution;
 import registry.haproxy.runtime.RuntimeApi;
 import registry.haproxy.runtime.Worker;
 import registry.haproxy.runtime.WorkerApi;
+import registry.haproxy.status.ReportDenial;
 import registry.haproxy.status.StatusBoard;
 
 /**
@@ -45,6 +46,14 @@ final class StatusCommand {
         } catch (IOException e) {
             printLine("haproxy: not responding on %s: %s", socket, DurableFiles.explain(e));
             ok = false;
+        }
+        String denial = ReportDenial.read(config.dataDir());
+        if (denial != null) {
+            // Routing needs no report, so the exit code stays the same.
+            printLine(
+                    "warning: this load balancer may not write its report, so registry maint -haproxy "
+                            + "and registry status cannot see it: error=%s",
+                    denial);
         }
         ok &= report != null && printReport(report);
         return ok ? 0 : ExitCode.FAILURE;

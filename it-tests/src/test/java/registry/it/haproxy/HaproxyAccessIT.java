@@ -64,12 +64,17 @@ final class HaproxyAccessIT {
                             "'%s' lacks permission 'session:write' on \"%s\"".formatted(ACCESSOR_ID, NODE),
                             "set token in the configuration file",
                             "-append-templated-policy=builtin/registry-haproxy -var=name:NODE");
+            var denied = await().until(site::status, status -> status.exit() == 0);
+            assertThat(denied.out())
+                    .contains("maint -haproxy", "lacks permission 'session:write'")
+                    .doesNotContain(READER_TOKEN);
             var template =
                     Map.of("TemplateName", "builtin/registry-haproxy", "TemplateVariables", Map.of("Name", NODE));
             agent.put("/v1/acl/token/" + ACCESSOR_ID, Json.write(Map.of("TemplatedPolicies", List.of(template))));
             String reports = "/v1/kv/registry-haproxy/" + NODE + "/?keys";
             await().until(() ->
                     agent.client().get(reports, Duration.ofSeconds(10)).isOk());
+            await().until(() -> !site.status().out().contains("maint -haproxy"));
             assertThat(load.stop().failures()).as(site.logs()).isEmpty();
             assertThat(site.controllerLog()).isNotEmpty().doesNotContain(READER_TOKEN);
         }

@@ -132,11 +132,13 @@ public final class ReportPublisher implements AutoCloseable {
 
     private boolean publish(long now) throws InterruptedException {
         List<String> errors = new ArrayList<>();
+        String denial = null;
         List<RegistryClient> all = agents.get();
         for (RegistryClient agent : node == null ? all.stream().limit(1).toList() : all) {
             try {
                 publish(agent, now);
                 loggedErrors = List.of();
+                ReportDenial.save(dataDir, null);
                 return true;
             } catch (IOException | UncheckedIOException e) {
                 if (e instanceof NotFoundException) {
@@ -146,6 +148,9 @@ public final class ReportPublisher implements AutoCloseable {
                 String hint = e instanceof DeniedException ? PERMISSION_HINT : "";
                 String error = LogSanitizer.of(agent.agent() + ": " + e.getMessage(), MAX_ERROR_LENGTH);
                 errors.add('"' + error + '"' + hint);
+                if (e instanceof DeniedException) {
+                    denial = errors.getLast();
+                }
             }
         }
         for (String error : errors) {
@@ -154,6 +159,9 @@ public final class ReportPublisher implements AutoCloseable {
             }
         }
         loggedErrors = errors;
+        if (denial != null) {
+            ReportDenial.save(dataDir, denial);
+        }
         return false;
     }
 
