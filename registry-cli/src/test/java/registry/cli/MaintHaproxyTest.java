@@ -39,6 +39,7 @@ class MaintHaproxyTest {
         "INCOMPLETE, too large, registry status",
         "OUTDATED, has not applied, registry-haproxy status",
         "READY, has not applied, registry-haproxy status",
+        "PENDING, does not have the instance up, use -wait without -haproxy",
         "DRAINING, still draining, -wait"
     })
     void failsIfOneBackendHasNotDrained(State state, String cause, String next) {

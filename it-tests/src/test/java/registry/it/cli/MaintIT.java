@@ -319,6 +319,35 @@ final class MaintIT {
         assertThat(passing()).hasSize(instances - drained);
     }
 
+    /** The other instance is drained together with this one, or only while HAProxy drains this one. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void countsOthersBeforeAndAfterWaitingForHaproxy(boolean isSimultaneous) throws Exception {
+        String session = server.putJson("/v1/session/create", "{\"Behavior\": \"delete\", \"LockDelay\": \"0s\"}")
+                .path("ID")
+                .asString();
+        String key = "/v1/kv/registry-haproxy/s1?acquire=" + session;
+        String report = """
+                {"node": "s1", "pid": 1, "processesGone": %s, "services": [{"key": "web", "service": "web"}]}
+                """;
+        server.put(key, report.formatted(false));
+        AgentRelay.Hook drainOther = request -> {
+            if (isSimultaneous && request.contains("enable=true")) {
+                setMaintenance(server, "web", "deploy");
+            } else if (request.contains("/health/haproxy/")
+                    && !reason(client, "web").isEmpty()) {
+                setMaintenance(server, "web", "deploy");
+                server.put(key, report.formatted(!isSimultaneous));
+            }
+        };
+        try {
+            maint(client, ENABLE + WAIT + " -min-passing=1 -haproxy", token, drainOther)
+                    .fails("found 0,", "disabled again");
+        } finally {
+            server.put("/v1/session/destroy/" + session, "");
+        }
+    }
+
     /** The signal arrives while the agent is slow to apply the change. After SIGHUP, the JVM chooses the status. */
     @ParameterizedTest
     @CsvSource({"INT,true,1", "TERM,true,1", "HUP,true,129", "INT,false,1", "TERM,false,1"})

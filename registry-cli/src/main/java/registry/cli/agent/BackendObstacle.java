@@ -32,7 +32,11 @@ record BackendObstacle(String cause, String advice) {
                                 backend + " is still draining the instance",
                                 "Long connections, sticky clients and old workers can take the backend's whole drain time. "
                                         + "Run this command again with a -wait above that time.");
-            case PENDING -> new BackendObstacle(backend + " does not have the instance up", showStatus);
+            case PENDING ->
+                new BackendObstacle(
+                        backend + " does not have the instance up",
+                        "If HAProxy's own check is meant to keep it down, as for a database replica, "
+                                + "use -wait without -haproxy.\n" + showStatus);
             // The last two are obstacles only if another client has reversed the change.
             case OUTDATED, DRAINED, READY -> new BackendObstacle(backend + " has not applied the change", showStatus);
         };

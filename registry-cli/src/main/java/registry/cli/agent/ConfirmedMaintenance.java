@@ -44,8 +44,9 @@ import registry.server.health.summary.RejectedRegistrations;
  *   <li>If one of steps 3 to 5 fails or is interrupted, undo the change. This needs only the agent, and no quorum.
  * </ol>
  *
- * <p>With {@code -haproxy}, step 1 requires a report that names the service, and step 4 also waits for each backend.
- * Before it ends the maintenance, the command waits until the instance's checks have passed again.
+ * <p>With {@code -haproxy}, step 1 requires a report that names the service. Steps 4 and 5 then run a second time, in
+ * which step 4 also waits for each backend. The first count undoes concurrent drains without that long wait. Before it
+ * ends the maintenance, the command waits until the instance's checks have passed again.
  */
 final class ConfirmedMaintenance {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
@@ -162,13 +163,20 @@ final class ConfirmedMaintenance {
         }
         try {
             setMaintenance(enable);
-            LocalInstance confirmed = await(this::confirm);
-            if (isChange) {
-                requireOthersPassing(confirmed);
+            awaitAndCountOthers(this::confirmCatalog, isChange);
+            if (awaitsHaproxy) {
+                awaitAndCountOthers(this::confirmBackends, isChange);
             }
         } catch (CommandException | InterruptedException e) {
             shutdown.beginCleanup();
             throw withNote(e, isChange ? undo() : "Maintenance was already " + describe(enable) + ".");
+        }
+    }
+
+    private void awaitAndCountOthers(Attempt confirmation, boolean isChange) throws InterruptedException {
+        LocalInstance confirmed = await(confirmation);
+        if (isChange) {
+            requireOthersPassing(confirmed);
         }
     }
 
@@ -250,7 +258,7 @@ final class ConfirmedMaintenance {
         }
     }
 
-    private LocalInstance confirm() throws InterruptedException {
+    private LocalInstance confirmCatalog() throws InterruptedException {
         LocalInstance instance = readLocal();
         rememberNode(instance);
         requireTargetState("on the agent", instance.checks());
@@ -261,13 +269,11 @@ final class ConfirmedMaintenance {
                 .orElseThrow(
                         () -> failure("the instance is not in the catalog, or the token lacks node:read on " + node));
         requireTargetState("in the catalog", entry.checks());
-        if (awaitsHaproxy) {
-            confirmBackends(instance);
-        }
         return instance;
     }
 
-    private void confirmBackends(LocalInstance instance) throws InterruptedException {
+    private LocalInstance confirmBackends() throws InterruptedException {
+        LocalInstance instance = confirmCatalog();
         List<BackendStatus> backends = readBackends(instance);
         BackendStatus.State target = enable ? BackendStatus.State.DRAINED : BackendStatus.State.READY;
         for (BackendStatus backend : backends) {
@@ -280,6 +286,7 @@ final class ConfirmedMaintenance {
                 .map(BackendObstacle::nameOf)
                 .distinct()
                 .forEach(name -> terminal.printError("Warning: Skipped " + name + ", which has stopped."));
+        return instance;
     }
 
     /** Returns at least one backend. */
