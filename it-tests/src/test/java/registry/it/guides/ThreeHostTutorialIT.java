@@ -53,6 +53,25 @@ final class ThreeHostTutorialIT {
             }
             """;
 
+    /** The classic service definition, whose check passes on any response, and the application that it checks. */
+    private static final String CLASSIC_SERVICE = """
+            python3 -m http.server 80 --directory /srv/demo >/dev/null 2>&1 &
+            cat >/etc/consul.d/web.json <<'END'
+            {
+              "service": {
+                "name": "web-frontend",
+                "tags": ["rails"],
+                "port": 80,
+                "check": {
+                  "script": "curl localhost:80 >/dev/null 2>&1",
+                  "interval": "10s"
+                }
+              }
+            }
+            END
+            systemctl reload registry
+            """;
+
     /** The classic way to update HAProxy from Consul. The stand-in for {@code service} records the reloaded file. */
     private static final String WATCH = """
             cat >/usr/local/bin/update_haproxy.sh <<'END'
@@ -106,6 +125,10 @@ final class ThreeHostTutorialIT {
                     server 10.0.0.1 10.0.0.1:80 check
                     server 10.0.0.3 10.0.0.3:80 check
                 """);
+
+        run(host("web2"), CLASSIC_SERVICE);
+        String passing = "curl -s '127.0.0.1:8500/v1/health/service/web-frontend?passing' | jq length\n";
+        host("web1").verify(Step.until(passing, "3\n"));
     }
 
     /** Creates the hosts. The interface {@code lan} is a bridge on the first, and a link to it on the others. */
