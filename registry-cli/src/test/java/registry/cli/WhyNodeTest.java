@@ -101,4 +101,21 @@ class WhyNodeTest {
         line.on("GET /v1/health/summary", 200, "{\"Leader\":true,\"Complete\":false}");
         assertThat(line.run("why", "-node=db").code()).isEqualTo(3);
     }
+
+    @Test
+    void warnsWithoutLeader() {
+        line.on("GET /v1/health/summary?service=db", 200, SUMMARY.replace("\"Leader\":true", "\"Leader\":false"));
+        assertThat(line.run("why", "db").err()).contains("last known");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"db, db is down", "other, The health of other is unknown: no problem is visible"})
+    void missingTokenHidesHealthButNoVisibleOutage(String name, String firstLine) {
+        String summary = SUMMARY.replace("\"Complete\":true", "\"Complete\":false");
+        line.on("GET /v1/health/summary?service=" + name, 200, summary);
+
+        var result = line.run("why", name);
+        assertThat(result.out().lines()).first().isEqualTo(firstLine);
+        assertThat(result.err()).contains("No token was sent");
+    }
 }
