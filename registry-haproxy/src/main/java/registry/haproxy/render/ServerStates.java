@@ -37,6 +37,20 @@ public final class ServerStates {
     private static final String STOPPED_PROBE = "0 %%s 0 %%s - %d 0 1 1 0 %d 0 0 %d 0 0 0 - 0 -\n"
             .formatted(Slot.STOPPED, Slot.UNCHECKED, CHECK_CONFIGURED_AND_ENABLED);
 
+    /** The fields of a line that decide whether its server takes requests. They are those of {@link Slot}. */
+    private record SavedState(int operational, int admin, int weight, int agent) {
+        /**
+         * Returns the state to save under {@code zero-warning}. HAProxy logs a warning for any saved state other than
+         * running or maintenance, so a server that is down is saved in the maintenance state. The reconciler later puts
+         * it back into service in the same way as a new server, provided that its agent check is disabled.
+         */
+        SavedState withoutWarning() {
+            return operational == Slot.STOPPED
+                    ? new SavedState(Slot.RUNNING, Slot.FORCED_MAINTENANCE, weight, Slot.AGENT_CONFIGURED)
+                    : new SavedState(Slot.RUNNING, /* admin= */ 0, weight, agent);
+        }
+    }
+
     private ServerStates() {}
 
     /**
@@ -136,6 +150,24 @@ public final class ServerStates {
         return backend.hasAgentWeight() && !instance.takesRequests();
     }
 
+    private static SavedState savedState(Backend backend, DesiredServer instance, @Nullable Slot slot) {
+        int operational = slot == null ? Slot.STOPPED : slot.operational();
+        int agent = slot == null ? 0 : slot.savedAgentState();
+        int admin = instance.draining() ? Slot.FORCED_DRAIN : 0;
+        int weight = instance.draining() ? 0 : instance.weight();
+        if (!backend.hasAgentWeight()) {
+            return new SavedState(operational, admin, weight, agent);
+        }
+        if (isIdleDespiteAgent(backend, instance)) {
+            return new SavedState(operational, admin, weight, Slot.AGENT_CONFIGURED);
+        }
+        if (slot != null && slot.isAgentEnabled()) {
+            int setByAgent = slot.admin() & (Slot.FORCED_MAINTENANCE | Slot.FORCED_DRAIN);
+            return new SavedState(operational, setByAgent, slot.weight(), agent);
+        }
+        return new SavedState(operational, admin, ConfigRenderer.AGENT_WEIGHT, agent);
+    }
+
     /**
      * Appends the line for one server.
      *
@@ -148,28 +180,8 @@ public final class ServerStates {
             int number,
             DesiredServer instance,
             @Nullable Slot slot) {
-        int admin = instance.draining() ? Slot.FORCED_DRAIN : 0;
-        int weight = instance.draining() ? 0 : instance.weight();
-        int configuredWeight = backend.hasAgentWeight() ? ConfigRenderer.AGENT_WEIGHT : weight;
-        int agent = slot == null ? 0 : slot.savedAgentState();
-        if (isIdleDespiteAgent(backend, instance)) {
-            agent = Slot.AGENT_CONFIGURED;
-        } else if (backend.hasAgentWeight()) {
-            weight = configuredWeight;
-            if (slot != null && slot.isAgentEnabled()) {
-                admin = slot.admin() & (Slot.FORCED_MAINTENANCE | Slot.FORCED_DRAIN);
-                weight = slot.weight();
-            }
-        }
-        int state = slot == null ? Slot.STOPPED : slot.operational();
-        if (structure.forbidsWarnings()) {
-            // HAProxy logs a warning for any saved state other than running or maintenance, and zero-warning makes that
-            // warning fatal. A server that is down is therefore saved in the maintenance state. The reconciler later
-            // puts it back into service in the same way as a new server, provided that its agent check is disabled.
-            admin = state == Slot.STOPPED ? Slot.FORCED_MAINTENANCE : 0;
-            agent = state == Slot.STOPPED ? Slot.AGENT_CONFIGURED : agent;
-            state = Slot.RUNNING;
-        }
+        SavedState wanted = savedState(backend, instance, slot);
+        SavedState saved = structure.forbidsWarnings() ? wanted.withoutWarning() : wanted;
         // HAProxy ignores all check results of a server whose saved check status is 0.
         int checkStatus = Math.max(Slot.UNCHECKED, slot == null ? 0 : slot.checkStatus());
         Object[] fields = {
@@ -178,10 +190,10 @@ public final class ServerStates {
             number,
             Slot.nameOf(number),
             instance.endpoint().addressText(),
-            state,
-            admin,
-            weight,
-            configuredWeight,
+            saved.operational(),
+            saved.admin(),
+            saved.weight(),
+            backend.hasAgentWeight() ? ConfigRenderer.AGENT_WEIGHT : saved.weight(), // srv_iweight
             // Save the time since the last state change only during a slow start. Otherwise the file would change every
             // second. The saved value is at least 1 second, because HAProxy's clock may lag slightly at startup. With
             // 0, the slow start could appear to begin in the future, and HAProxy would end it.
@@ -191,7 +203,7 @@ public final class ServerStates {
             0, // srv_check_result
             0, // srv_check_health
             CHECK_CONFIGURED_AND_ENABLED,
-            agent,
+            saved.agent(),
             0, // bk_f_forced_id
             1, // srv_f_forced_id
             "-", // srv_fqdn
