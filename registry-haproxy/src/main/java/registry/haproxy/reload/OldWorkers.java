@@ -13,6 +13,7 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,6 +63,34 @@ public final class OldWorkers {
          * closed. It is 0 until the connections are closed.
          */
         long closedWorkerPid;
+
+        /** Whether the instance may no longer have connections. */
+        boolean losesConnections;
+
+        /**
+         * Updates the instance from its slot in the current worker.
+         *
+         * @param skipsDrain whether the instance loses its connections without draining if it is not up
+         */
+        void update(@Nullable Slot slot, boolean skipsDrain, long now) {
+            if (slot != null && slot.isInService()) {
+                leftAt = null;
+            } else if (leftAt == null) {
+                leftAt = now;
+            }
+            boolean isUp = slot != null && slot.isInService() && slot.isUp();
+            boolean hasDrained = leftAt != null && now - leftAt >= drain.toNanos();
+            losesConnections = hasDrained || (skipsDrain && !isUp);
+            if (!losesConnections) {
+                closedWorkerPid = 0;
+            }
+        }
+
+        boolean isDue(long workerPid) {
+            // Each reload adds an old worker, which may still have connections to a removed instance.
+            boolean mayHaveConnections = closedWorkerPid == 0 || (leftAt != null && closedWorkerPid != workerPid);
+            return losesConnections && mayHaveConnections;
+        }
     }
 
     /** The drain time of each backend that an old worker may have, for the next process. */
@@ -94,9 +123,6 @@ public final class OldWorkers {
                 .forEach((key, backend) ->
                         drains.put(key, backend.service().retention().drain()));
         Map<Server, Slot> slots = track(worker.servers(), drains);
-        Set<Server> expired = new HashSet<>();
-        services.forEach(view -> view.expired()
-                .forEach(endpoint -> expired.add(new Server(view.service().key(), endpoint))));
         List<Long> oldPids = processes.oldExcept(worker.pid());
         try {
             if (!hasReadOldWorkers) {
@@ -105,14 +131,10 @@ public final class OldWorkers {
                 }
                 hasReadOldWorkers = true;
             }
-            Map<Server, Tracked> due = new HashMap<>();
-            tracked.forEach((server, entry) -> {
-                Backend backend = running.backends().get(server.backend());
-                boolean closesNow = (backend != null && backend.closesWhenDown()) || expired.contains(server);
-                if (update(entry, slots.get(server), closesNow, worker.pid(), now)) {
-                    due.put(server, entry);
-                }
-            });
+            update(slots, running, services, now);
+            Map<Server, Tracked> due = tracked.entrySet().stream()
+                    .filter(entry -> entry.getValue().isDue(worker.pid()))
+                    .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));
             if (!due.isEmpty()) {
                 master.forEachWorker(oldPids, (pid, old) -> close(old, pid, due.keySet()));
             }
@@ -151,24 +173,19 @@ public final class OldWorkers {
     }
 
     /**
-     * Updates an instance from its slot in the current worker, and returns whether its connections must be closed now.
+     * Updates the tracked instances.
      *
-     * @param closesNow whether an instance that is not up loses its connections without draining
+     * @param slots their slots in the current worker
      */
-    private static boolean update(Tracked entry, @Nullable Slot slot, boolean closesNow, long worker, long now) {
-        if (slot != null && slot.isInService()) {
-            entry.leftAt = null;
-        } else if (entry.leftAt == null) {
-            entry.leftAt = now;
-        }
-        boolean isUp = slot != null && slot.isInService() && slot.isUp();
-        boolean hasDrained = entry.leftAt != null && now - entry.leftAt >= entry.drain.toNanos();
-        if (!hasDrained && (isUp || !closesNow)) {
-            entry.closedWorkerPid = 0;
-            return false;
-        }
-        // Each reload adds an old worker, which may still have connections to a removed instance.
-        return entry.closedWorkerPid == 0 || (entry.leftAt != null && entry.closedWorkerPid != worker);
+    private void update(Map<Server, Slot> slots, Structure running, List<View> services, long now) {
+        Set<Server> expired = new HashSet<>();
+        services.forEach(view -> view.expired()
+                .forEach(endpoint -> expired.add(new Server(view.service().key(), endpoint))));
+        tracked.forEach((server, entry) -> {
+            Backend backend = running.backends().get(server.backend());
+            boolean skipsDrain = (backend != null && backend.closesWhenDown()) || expired.contains(server);
+            entry.update(slots.get(server), skipsDrain, now);
+        });
     }
 
     /** Tracks the used slots of the backends that have a drain time, and returns those slots. */
