@@ -141,11 +141,8 @@ public final class HealthCommands {
         if (!hasLeader) {
             formatter.leaderlessWarning(summary).forEach(line -> terminal.printError(line.text()));
         }
-        boolean isService = !isNode && summary.serviceState(name).isPresent();
-        NodeDiagnosis node = isService ? null : diagnoseNode(name, summary, formatter, agent);
-        boolean isFound = node == null || node.exists();
-        Diagnosis diagnosis =
-                node != null && (isNode || isFound) ? node : diagnoseService(name, summary, formatter, agent);
+        Lookup lookup = lookUp(name, isNode, summary, formatter, agent);
+        Diagnosis diagnosis = lookup.diagnosis();
         boolean isHidden = agent.needsToken(summary) && !diagnosis.state().isWorseThan(State.UNKNOWN);
         State state = isHidden ? State.UNKNOWN : diagnosis.state();
         if (flags.isJson()) {
@@ -154,24 +151,40 @@ public final class HealthCommands {
                     .put("State", state.jsonValue())
                     .put("Leader", hasLeader)
                     .put("Complete", summary.complete()));
-        } else if (isHidden) {
-            new Line(state, "The health of " + name + " is unknown", ": no problem is visible").print(terminal);
-        } else if (node != null && !isFound && !node.lookupError().isEmpty()) {
-            new Line(
-                            state,
-                            "The health of " + name + " is unknown",
-                            ": failed to look up the node: " + node.lookupError())
-                    .print(terminal);
+        } else if (isHidden || !lookup.error().isEmpty()) {
+            String reason = isHidden ? "no problem is visible" : "failed to look up the node: " + lookup.error();
+            new Line(state, "The health of " + name + " is unknown", ": " + reason).print(terminal);
         } else {
             diagnosis.lines().forEach(line -> line.print(terminal));
         }
         agent.warnIfNeedsToken(summary);
-        if (!isFound) {
+        if (!lookup.isFound()) {
             similarName(name, isNode, summary, agent)
                     .map("Did you mean \"%s\"?"::formatted)
                     .ifPresent(terminal::printError);
         }
         return hasLeader ? state : State.DOWN;
+    }
+
+    /**
+     * The diagnosis for a name.
+     *
+     * @param error why it is unknown whether a node has the name, or an empty string
+     */
+    private record Lookup(Diagnosis diagnosis, boolean isFound, String error) {}
+
+    /** Looks for a service, and then for a node. An unknown name may still have the history of a former service. */
+    private static Lookup lookUp(
+            String name, boolean isNode, HealthSummary summary, HealthFormatter formatter, AgentConnection agent) {
+        if (!isNode && summary.serviceState(name).isPresent()) {
+            return new Lookup(diagnoseService(name, summary, formatter, agent), /* isFound= */ true, "");
+        }
+        NodeDiagnosis node = diagnoseNode(name, summary, formatter, agent);
+        if (node.exists()) {
+            return new Lookup(node, /* isFound= */ true, "");
+        }
+        Diagnosis diagnosis = isNode ? node : diagnoseService(name, summary, formatter, agent);
+        return new Lookup(diagnosis, /* isFound= */ false, node.lookupError());
     }
 
     private static Optional<String> similarName(
