@@ -198,6 +198,7 @@ final class UiEditingIT {
         agent.put("/v1/kv/caret", valueOf("caret") + "appended");
         browser.awaitText(".notice", "This key was changed");
         browser.type("replaced");
+        browser.click("button", "Keep my changes");
         browser.click("button", "Save");
         awaitSaved();
         assertThat(valueOf("caret")).isEqualTo("replaced");

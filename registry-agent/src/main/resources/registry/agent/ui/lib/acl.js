@@ -75,6 +75,7 @@ const differs = (one, other, field) => canonical(one[field]) !== canonical(other
  * @typedef {object} AclDraft
  * @property {object} edits the fields that the user has set
  * @property {object} base the stored values of these fields when the user started to edit them
+ * @property {object} [replaced] the baseline's values of the fields whose whole text was replaced
  * @property {string} [accessorId] the ID for a new token; see {@link createToken}
  */
 
@@ -122,9 +123,13 @@ export function mergeDraft(stored, draft, lists) {
     return {
         merged: {...stored, ...Object.fromEntries(edited.map(field => [field, edits[field]]))},
         edited,
-        conflicts: edited.filter(field => differs(current, base, field)),
+        conflicts: edited.filter(field => differs(current, {...base, ...draft.replaced}, field)),
     };
 }
+
+/** Returns the fields whose edits are already stored, as after a save whose response was lost. */
+export const appliedFields = (stored, {base, edits}) => Object.keys(edits)
+    .filter(field => differs(base, edits, field) && !differs(stored, edits, field));
 
 async function fetchLinkLists() {
     const [Policies, Roles] = await Promise.all([POLICY, ROLE].map(kind => getJson(kind.listPath)));

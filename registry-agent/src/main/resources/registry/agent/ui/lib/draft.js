@@ -7,6 +7,14 @@
 /** @type {{path: string, content: object} | undefined} */
 let draft;
 
+/**
+ * The stored version on which the user may have based a copy in another editor: the one that was
+ * opened, last saved, or last seen in a conflict that the user resolved with "Keep my changes".
+ *
+ * @type {{path: string, version: unknown} | undefined}
+ */
+let baseline;
+
 let listener = () => {};
 
 /**
@@ -35,6 +43,32 @@ export const draftAt = path => draft?.path === path ? draft.content : undefined;
 export function setDraft(path, content) {
     draft = {path, content};
     queueMicrotask(listener);
+}
+
+/**
+ * Returns the baseline of an editor. If the editor has just been opened, that is `stored`.
+ *
+ * @template T
+ * @param {string} path the editor's route path
+ * @param {T} stored
+ */
+export function baselineAt(path, stored) {
+    if (baseline?.path !== path) {
+        baseline = {path, version: stored};
+    }
+    return /** @type {T} */ (baseline.version);
+}
+
+/**
+ * @param {string} path the editor's route path
+ * @param {unknown} version
+ */
+export function setBaseline(path, version) {
+    baseline = {path, version};
+}
+
+export function forgetBaseline() {
+    baseline = undefined;
 }
 
 export function discardDraft() {

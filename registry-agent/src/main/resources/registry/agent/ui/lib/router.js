@@ -1,7 +1,7 @@
 // Maps the URL fragment to a route, and guards against navigating away from unsaved changes.
 import {useLayoutEffect} from '../vendor/preact.js';
 import {url} from './api.js';
-import {discardDraft, draftPath, onDraftChange} from './draft.js';
+import {discardDraft, draftPath, forgetBaseline, onDraftChange} from './draft.js';
 
 /** The fragment of the displayed page. It differs from the URL while a navigation is blocked. */
 let displayedHash = location.hash;
@@ -115,6 +115,9 @@ export function navigationObstacle() {
 export function confirmNavigation() {
     if (leavesDraft()) {
         discardDraft();
+    }
+    if (draftPath() === undefined && pathOf(location.hash) !== pathOf(displayedHash)) {
+        forgetBaseline();
     }
     displayedHash = location.hash;
     listener();

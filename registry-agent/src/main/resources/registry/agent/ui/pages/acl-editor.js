@@ -5,6 +5,7 @@ import {
     aclKind,
     aclPath,
     ANONYMOUS_TOKEN_ID,
+    appliedFields,
     CREATE,
     createObject,
     grantsTo,
@@ -17,18 +18,19 @@ import {
 } from '../lib/acl.js';
 import {request} from '../lib/api.js';
 import {config} from '../lib/config.js';
-import {discardDraft, draftAt, setDraft} from '../lib/draft.js';
+import {baselineAt, discardDraft, draftAt, setBaseline, setDraft} from '../lib/draft.js';
 import {capitalize, formatTime, sanitize} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {currentToken} from '../lib/identity.js';
 import {usePermission} from '../lib/permissions.js';
+import {isReplacingText} from '../lib/replacement.js';
 import {cancelNavigation, navigate, useSecretGuard} from '../lib/router.js';
 import {query, refresh} from '../lib/store.js';
 import {PolicyFields, RoleFields, TEMPLATES, TokenFields} from '../components/acl-fields.js';
 import {Grants} from '../components/acl-grants.js';
 import {Users} from '../components/acl-users.js';
 import {Action} from '../components/action.js';
-import {Conflict} from '../components/conflict.js';
+import {ChangedText, Conflict} from '../components/conflict.js';
 import {Copyable} from '../components/copy.js';
 import {ErrorNotice, Notice, PageHeader, Pending, Properties} from '../components/page.js';
 import {Form, SubmitButton, useSubmission} from '../components/submission.js';
@@ -67,24 +69,35 @@ const missingList = () =>
 const isUsedByOwnToken = (kind, id) => currentToken()
     && grantsTo(currentToken(), kind, id, query(ROLE.listPath).data ?? []);
 
+const pick = (object, fields) => Object.fromEntries(fields.map(field => [field, object[field]]));
+
 /** Applies the page's draft to the stored object, and discards a draft that changes nothing. */
 function useDraft(path, stored, accessorId) {
     const draft = draftAt(path) ?? NO_DRAFT;
     const lists = {Policies: query(POLICY.listPath).data, Roles: query(ROLE.listPath).data};
     const {merged, edited, conflicts} = mergeDraft(stored, draft, lists);
+    const advanceBaseline = fields => setBaseline(path, {...baselineAt(path, stored), ...fields});
     useLayoutEffect(() => {
+        advanceBaseline(pick(stored, appliedFields(stored, draft)));
         if (edited.length === 0 && draftAt(path) === draft) {
             discardDraft();
         }
     });
-    const onlyEdited = object => Object.fromEntries(edited.map(field => [field, object[field]]));
+    const onlyEdited = object => pick(object, edited);
     const update = fields => setDraft(path, {
         edits: {...onlyEdited(draft.edits), ...fields},
         base: {...stored, ...onlyEdited(draft.base)},
+        replaced: {
+            ...pick(draft.replaced, edited.filter(field => field in (draft.replaced ?? {}))),
+            ...(isReplacingText() && pick(baselineAt(path, stored), Object.keys(fields))),
+        },
         accessorId,
     });
-    const keep = () => setDraft(path, {edits: onlyEdited(draft.edits), base: stored});
-    return {draft, stored, merged, edited, conflicts, update, keep};
+    const keep = () => {
+        advanceBaseline(pick(stored, conflicts));
+        setDraft(path, {edits: onlyEdited(draft.edits), base: stored});
+    };
+    return {draft, stored, merged, edited, conflicts, update, keep, advanceBaseline};
 }
 
 const Header = ({kind, title, children}) => html`
@@ -216,6 +229,7 @@ function EditForm({path, kind, stored, isDeleted, loadError}) {
         setOutcome(isEdited ? '' : 'No changes to save');
         if (isEdited) {
             await saveDraft(kind, id, draft);
+            editor.advanceBaseline(pick(draft.edits, edited));
             await refresh();
             if (draftAt(path) === draft) {
                 discardDraft();
@@ -265,7 +279,9 @@ function EditForm({path, kind, stored, isDeleted, loadError}) {
                 ? html`
                     <${Conflict} change="changed the same fields" onDiscard=${discardDraft}
                         onKeep=${keep}>
-                        <pre tabindex="0">${describeFields(stored, conflicts)}</pre>
+                        ${conflicts.map(field => html`
+                            <${ChangedText} label=${field} after=${display(stored[field])}
+                                before=${display({...draft.base, ...draft.replaced}[field])}/>`)}
                     <//>`
                 : html`<${ErrorNotice} message=${isEdited && submission.error}/>`}
             ${canSave && html`
@@ -279,9 +295,6 @@ function EditForm({path, kind, stored, isDeleted, loadError}) {
 }
 
 const display = value => typeof value === 'string' ? value : JSON.stringify(value ?? []);
-
-const describeFields = (object, fields) =>
-    sanitize(fields.map(field => `${field}: ${display(object[field])}`).join('\n'));
 
 const permissionsEntry = holder =>
     ['Permissions', html`<${Grants} holder=${holder} roles=${query(ROLE.listPath).data}/>`];

@@ -2,27 +2,27 @@
 import {useLayoutEffect, useMemo, useState} from '../vendor/preact.js';
 import {url} from '../lib/api.js';
 import {config} from '../lib/config.js';
-import {discardDraft, draftAt, setDraft} from '../lib/draft.js';
+import {baselineAt, discardDraft, draftAt, setBaseline, setDraft} from '../lib/draft.js';
 import {
     decodeBase64,
     decodeText,
     describeLineEndings,
     encodeBase64,
-    firstDifferentLine,
     whyNotEditable,
     withLineEndingsOf,
 } from '../lib/encoding.js';
 import {isPastable, plural, shellQuote} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {deleteKeyCommand, kvCommand, kvTransaction, whyNotAddressable} from '../lib/kv.js';
+import {isReplacingText} from '../lib/replacement.js';
 import {navigate, prefixHref} from '../lib/router.js';
 import {query, refresh} from '../lib/store.js';
 import {Action} from '../components/action.js';
-import {Conflict} from '../components/conflict.js';
+import {ChangedText, Conflict} from '../components/conflict.js';
 import {CommandField} from '../components/copy.js';
 import {CodeInput, Field} from '../components/form.js';
 import {StoredValue} from '../components/kv-value.js';
-import {ErrorNotice, Notice, PageHeader, Pending} from '../components/page.js';
+import {ErrorNotice, PageHeader, Pending} from '../components/page.js';
 import {Form, SubmitButton, useSubmission} from '../components/submission.js';
 import {Name} from '../components/text.js';
 import {kvBreadcrumbs, parentPrefix} from './kv-list.js';
@@ -46,7 +46,8 @@ function Key({path, params: [key]}) {
         return {pair, bytes, text: decodeText(bytes), value: pair ? pair.Value ?? '' : null};
     }, [pair]);
     const parent = parentPrefix(key);
-    let content = html`<${Editor} path=${path} name=${key} stored=${stored}/>`;
+    const baseline = result.data === undefined ? undefined : baselineAt(path, stored.value);
+    let content = html`<${Editor} path=${path} name=${key} stored=${stored} baseline=${baseline}/>`;
     if (result.data === undefined) {
         content = html`<${Pending} result=${result}/>`;
     } else if (!draftAt(path) && whyReadOnly(stored)) {
@@ -80,11 +81,11 @@ const ReadOnlyValue = ({name, stored}) => html`
  * @property {string} text
  * @property {string} original the stored text when the user started to edit
  * @property {Array<string|null>} replaces the values that saving may overwrite, in Base64: the one
- *     that the user has seen, and those that this editor has sent. Null stands for a missing key.
+ *     that the text is based on, and those that this editor has sent. Null is a missing key.
  */
 
 /** The editor for a key's value. `stored.pair` is undefined if the key does not exist. */
-function Editor({path, name, stored}) {
+function Editor({path, name, stored, baseline}) {
     const {pair} = stored;
     /** @type {KeyDraft} */
     const draft =
@@ -94,22 +95,33 @@ function Editor({path, name, stored}) {
     const isEdited = text !== stored.text;
     const hasConflict = isEdited && !replaces.includes(stored.value);
     const [Index, Flags] = [pair?.ModifyIndex ?? 0, pair?.Flags ?? '0'];
-    const [lastEdited, setLastEdited] = useState(stored.value);
+    const edit = next => update({
+        text: withLineEndingsOf(original, next),
+        replaces: isReplacingText() ? replaces.with(0, baseline) : replaces,
+    });
+    const [lastSent, setLastSent] = useState();
     const submission = useSubmission(async () => {
         const Value = encodeBase64(text);
         update({replaces: [...replaces, Value]});
+        setLastSent(Value);
         await kvTransaction({Verb: 'cas', Key: name, Index, Flags, Value});
         await refresh();
         // If the user kept typing, a later return of the previous value is a conflict.
         if (draftAt(path) && !query(keyPath(name)).error) {
             setDraft(path, {...draftAt(path), replaces: [Value]});
+            setBaseline(path, Value);
         }
     });
+    useLayoutEffect(() => {
+        // The user's own text has arrived, sent by this editor or by the suggested command.
+        if (draftAt(path) && (!isEdited || replaces.indexOf(stored.value) > 0)) {
+            setBaseline(path, stored.value);
+        }
+    }, [stored.value]);
     useLayoutEffect(() => {
         if (draftAt(path) !== draft) {
             return;
         }
-        setLastEdited(stored.value);
         const storedIndex = replaces.indexOf(stored.value);
         if (!isEdited && !submission.busy) {
             discardDraft();
@@ -121,17 +133,19 @@ function Editor({path, name, stored}) {
     const keep = () => {
         submission.clearError();
         update({replaces: [stored.value]});
+        setBaseline(path, stored.value);
     };
+    const isSaved = !draftAt(path) && stored.value === lastSent;
     return html`
         <${Form} class="form card stack" submission=${submission}>
-            <${Field} label="Value" hint=${html`<${Details} stored=${stored} text=${text}/>`}>
-                <${CodeInput} readonly=${config.readOnly} value=${text}
-                    onChange=${next => update({text: withLineEndingsOf(original, next)})}/>
+            <${Field} label="Value"
+                hint=${html`${isSaved && 'Saved · '}<${Details} stored=${stored} text=${text}/>`}>
+                <${CodeInput} readonly=${config.readOnly} value=${text} onChange=${edit}/>
             <//>
-            ${!draftAt(path) && stored.value !== lastEdited && html`
-                <${Notice} role="status">
+            ${!hasConflict && stored.value !== baseline && html`
+                <div class="notice info pinned" role="status">
                     This key was ${pair ? 'changed' : 'deleted'} after you opened it.
-                <//>`}
+                </div>`}
             ${hasConflict
                 ? html`
                     <${Conflict} change="${pair ? 'changed' : 'deleted'} this key"
@@ -160,15 +174,9 @@ function putCommand(name, text, index, flags) {
 }
 
 /** Another client's value. `seen` is the value that it has replaced, in Base64. */
-function OtherValue({stored, seen}) {
-    const [before, after] =
-        [decodeText(decodeBase64(seen)), stored.text].map(text => text?.replaceAll('\r\n', '\n'));
-    const line = after?.includes('\n') && firstDifferentLine(before ?? '', after);
-    return html`
-        ${line > 0 && html`<p>Their first change is in line ${line}.</p>`}
-        ${line === 0 && html`<p>They changed only the line endings.</p>`}
-        <${StoredValue} ...${stored}/>`;
-}
+const OtherValue = ({stored, seen}) => stored.text === null
+    ? html`<${StoredValue} ...${stored}/>`
+    : html`<${ChangedText} before=${decodeText(decodeBase64(seen)) ?? ''} after=${stored.text}/>`;
 
 /** Matches the start of a JSON object or array, but not of an INI file or a template. */
 const JSON_START = /^[ \t\r\n]*(\{(?![{%])|\[(?![A-Za-z][^\]\n,]*\]))/;
