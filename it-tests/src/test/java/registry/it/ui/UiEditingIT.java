@@ -152,6 +152,7 @@ final class UiEditingIT {
         agent.put("/v1/kv/jobs/1?acquire=" + session, "");
         open("#/sessions?q=" + session);
         browser.click("button", "Destroy");
+        browser.awaitTexts("dialog h2", "Destroy session");
         browser.awaitText("dialog", "holds jobs/1.");
         agent.put("/v1/kv/jobs/2?acquire=" + session, "");
         agent.put("/v1/kv/jobs/1?release=" + session, "");
@@ -263,6 +264,8 @@ final class UiEditingIT {
             browser.fill(".new-key input", name);
             awaitProblem(".new-key input", "Clients could not read this key");
         }
+        browser.fill(".new-key input", " /");
+        awaitProblem(".new-key input", "more than spaces and slashes");
         open("#/key/a%2F%2Fb");
         browser.awaitText("[role=alert]", "cannot be created");
 

@@ -21,6 +21,7 @@ let openCount = 0;
  *
  * @param {object} props
  * @param {string} props.label
+ * @param {string} [props.dialogTitle] replaces a label that is too short for a title
  * @param {function(string): Promise} [props.run] makes the change, given the reason
  * @param {function(string): string} props.command returns the command, given the reason
  * @param {function(): *} [props.liveDetails] renders text that follows the current data
@@ -71,7 +72,7 @@ function ActionForm(props) {
     });
     const commandLabel = isRemote ? html`Run this command on <${Name} text=${node}/>` : undefined;
     return html`
-        <${Dialog} title=${title} locked=${submission.busy} onClose=${onClose}>
+        <${Dialog} title=${props.dialogTitle ?? title} locked=${submission.busy} onClose=${onClose}>
             <${Form} class="stack" submission=${submission}>
                 <p>${props.children}${props.liveDetails?.()}</p>
                 ${asksForReason && html`

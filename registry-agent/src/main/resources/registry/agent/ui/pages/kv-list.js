@@ -72,6 +72,9 @@ function Keys({prefix, keys, search}) {
 function NewKeyForm({prefix}) {
     const [name, setName] = useState('');
     const key = prefix + name.replace(/^[\s/]+/, '').trimEnd();
+    const problem = key === prefix
+        ? name && 'Enter a name that has more than spaces and slashes.'
+        : whyNotAddressable(key);
     const openEditor = event => {
         event.preventDefault();
         navigate(keyHref(key));
@@ -79,11 +82,10 @@ function NewKeyForm({prefix}) {
     return html`
         <form class="field-row new-key" onSubmit=${openEditor}>
             <${Field} label="New key">
-                <${TextInput} required pattern=".*[^\\s\\/].*" value=${name} onChange=${setName}
-                    problem=${key !== prefix && whyNotAddressable(key)}
+                <${TextInput} required value=${name} onChange=${setName} problem=${problem}
                     placeholder="name or path/to/name"/>
             <//>
-            <button>Create key…</button>
+            <button>Create or open…</button>
         </form>`;
 }
 

@@ -117,7 +117,8 @@ async function destroySession(id) {
 }
 
 const DestroySessionAction = ({session}) => html`
-    <${Action} label="Destroy" destructive command=${() => `registry session destroy ${session.ID}`}
+    <${Action} label="Destroy" dialogTitle="Destroy session" destructive
+        command=${() => `registry session destroy ${session.ID}`}
         run=${() => destroySession(session.ID)}
         liveDetails=${() => html`<${LockedKeys} session=${session}/>`}>
         Destroys the session <b><${Name} text=${session.Name || session.ID}/></b> and${' '}
