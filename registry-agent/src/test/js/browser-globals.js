@@ -8,5 +8,6 @@ Object.assign(globalThis, {
         addEventListener() {},
         querySelector: () => ({content: '{"datacenter": "dc1"}'}),
     },
+    history: {state: {}},
     location: new URL('https://proxy.example/registry/ui/?dc=dc2'),
 });

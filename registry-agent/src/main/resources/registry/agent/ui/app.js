@@ -5,8 +5,17 @@ import {sanitize} from './lib/format.js';
 import {html} from './lib/html.js';
 import {IDENTITY_PATHS, shareSignIn} from './lib/identity.js';
 import {installShortcuts} from './lib/keyboard.js';
-import {currentRoute, onNavigation} from './lib/router.js';
-import {isPaused, onChange, query, subscribe, togglePause, tokenGeneration} from './lib/store.js';
+import {restorePlace, switchPlace} from './lib/place.js';
+import {currentEntry, currentRoute, onNavigation} from './lib/router.js';
+import {
+    healthSummary,
+    isPaused,
+    onChange,
+    query,
+    subscribe,
+    togglePause,
+    tokenGeneration,
+} from './lib/store.js';
 import {criticalProblemCount} from './lib/summary.js';
 import {ActionDialog} from './components/action.js';
 import {DATACENTERS, Layout, NAVIGATION} from './components/layout.js';
@@ -17,13 +26,13 @@ import {clusterPage} from './pages/cluster.js';
 import {haproxyPage} from './pages/haproxy.js';
 import {instancePage} from './pages/instance.js';
 import {kvEditorPage} from './pages/kv-editor.js';
-import {kvListPage} from './pages/kv-list.js';
+import {keySearchPaths, kvListPage, MatchingKey} from './pages/kv-list.js';
 import {nodePage} from './pages/node.js';
 import {matchingNodes, nodesPage, NodeTable} from './pages/nodes.js';
 import {notFoundPage} from './pages/not-found.js';
 import {overviewPage} from './pages/overview.js';
 import {servicePage} from './pages/service.js';
-import {matchingServices, SERVICES, servicesPage, ServiceTable} from './pages/services.js';
+import {matchingServices, servicesPage, ServiceTable} from './pages/services.js';
 import {sessionsPage} from './pages/sessions.js';
 import {isSignInRequired, signInPage} from './pages/sign-in.js';
 
@@ -83,11 +92,13 @@ function renderApp() {
     if (route.path !== renderedPath && isPaused()) {
         togglePause();
     }
-    const searchPaths = route.search ? [SERVICES, ...nodesPage.watches()] : [];
-    subscribe(
-        [...new Set([...(page.watches?.(route) ?? []), ...searchPaths])],
-        [...IDENTITY_PATHS, DATACENTERS, ...(page.polls?.(route) ?? [])],
-    );
+    const searchPaths = route.search
+        ? [...servicesPage.watches(route), ...nodesPage.watches(), ...keySearchPaths(route.search)]
+        : [];
+    const watched = [...new Set([...(page.watches?.(route) ?? []), ...searchPaths])];
+    const polled = [...IDENTITY_PATHS, DATACENTERS, ...(page.polls?.(route) ?? [])];
+    subscribe(watched, polled);
+    switchPlace(currentEntry(), route.path === renderedPath);
 
     const criticalCount = criticalProblemCount();
     const prefix = criticalCount > 0 ? `(${criticalCount}) ` : '';
@@ -99,7 +110,7 @@ function renderApp() {
             showsSummary=${page === overviewPage}>
             <${page.View} key=${key} ...${route}/>
             <${ActionDialog} key=${`dialog ${key}`}/>
-            ${route.search && html`<${GlobalSearchResults} search=${route.search} page=${page}/>`}
+            ${route.search && html`<${GlobalSearchResults} ...${route} page=${page}/>`}
         <//>`, document.body);
 
     if (route.path !== renderedPath) {
@@ -111,13 +122,18 @@ function renderApp() {
         document.querySelector('header [aria-current]')?.scrollIntoView({block: 'nearest'});
         renderedPath = route.path;
     }
+    restorePlace(healthSummary() !== undefined && [...watched, ...polled].every(hasResult));
 }
 
-/** The services and nodes that match the search, which every page shows below its own results. */
-function GlobalSearchResults({search, page}) {
+const hasResult = path => query(path).data !== undefined || query(path).error !== undefined;
+
+/** The key, services and nodes that match the search. Every page shows them below its results. */
+function GlobalSearchResults({search, params, page}) {
     const services = page === servicesPage ? [] : matchingServices(search);
     const nodes = page === nodesPage ? [] : matchingNodes(search);
     return html`
+        <${MatchingKey} search=${search}
+            listedPrefix=${page === kvListPage ? params[0] ?? '' : null}/>
         ${services.length > 0 && html`
             <${Section} title="Matching services"><${ServiceTable} rows=${services}/><//>`}
         ${nodes.length > 0 && html`

@@ -1,5 +1,4 @@
 // The list of recent health changes.
-import {useState} from '../vendor/preact.js';
 import {changeRows, isRecovery, outageStarts, recoveriesWithoutStart} from '../lib/change-rows.js';
 import {firstLine, formatTime, nameList, plural} from '../lib/format.js';
 import {
@@ -14,6 +13,7 @@ import {
 } from '../lib/history.js';
 import {html} from '../lib/html.js';
 import {describeOutages} from '../lib/outages.js';
+import {usePlaceState} from '../lib/place.js';
 import {instanceHref} from '../lib/router.js';
 import {isOutdated, SERF_HEALTH, urgency} from '../lib/status.js';
 import {displayedTime, query} from '../lib/store.js';
@@ -132,7 +132,7 @@ function rankOf(change) {
  * a recovery also the worst one. The row expands to all changes.
  */
 function Change({changes, note, dimmed}) {
-    const [open, setOpen] = useState(false);
+    const [open, setOpen] = usePlaceState(`incident ${changes.at(-1).ID}`, false);
     const [latest] = changes;
     const {status, text, isOutput} = describeChange(latest);
     const [worst] = changes.toSorted((one, other) => rankOf(one) - rankOf(other));
@@ -154,7 +154,7 @@ function Change({changes, note, dimmed}) {
                     </small>`}
             </span>
         </li>
-        ${open && html`
+        ${open && changes.length > 1 && html`
             <li class="routine">
                 <${Incidents} incidents=${changes.map(change => ({changes: [change]}))}/>
             </li>`}`;
@@ -202,14 +202,14 @@ function describeTimes(kind, changes, history) {
 
 /** A row for many similar incidents, which expands to all of them. */
 function CollapsedRow({kind, changes, parts, history, isCut}) {
-    const [open, setOpen] = useState(false);
+    const [open, setOpen] = usePlaceState(`group ${changes.at(-1).ID}`, false);
     const names = new Set(changes.map(change => change.ServiceName).filter(Boolean));
     const [latest] = changes;
     const summary =
         kind === 'restart' ? describeRestart(parts) : describeRoutine(changes, names.size);
     return html`
         <li class="routine">
-            <details onToggle=${event => setOpen(event.target.open)}>
+            <details open=${open} onToggle=${event => setOpen(event.target.open)}>
                 <summary class="change">
                     <${Time} time=${latest.Time}/>
                     <span class="disclosure"></span>

@@ -12,6 +12,7 @@ import {
 } from '../lib/format.js';
 import {checkLabel} from '../lib/history.js';
 import {html} from '../lib/html.js';
+import {usePlaceState} from '../lib/place.js';
 import {instanceHref, nodeHref, serviceHref} from '../lib/router.js';
 import {checkStatus, problemStatus, SERF_HEALTH, urgency} from '../lib/status.js';
 import {serviceState} from '../lib/summary.js';
@@ -102,7 +103,7 @@ function ProblemCard({problem}) {
             </div>
             ${detail && html`<p class="problem-detail"><${Name} text=${detail}/></p>`}
             <${Causes} problem=${problem}/>
-            ${Subject !== 'service' && html`<${Effects} services=${problem.Services}/>`}
+            ${Subject !== 'service' && html`<${Effects} problem=${problem}/>`}
             <div class="actions">
                 <${Advice} steps=${problem.Advice}/>
                 ${problem.Dismissible && html`<${DismissAction} problem=${problem}/>`}
@@ -147,7 +148,8 @@ function Causes({problem}) {
 }
 
 /** Links to the affected services that are not healthy. */
-function Effects({services}) {
+function Effects({problem}) {
+    const [open, setOpen] = usePlaceState(`effects of ${problem.ID}`, false);
     const list = states => html`
         <ul class="effects">
             ${states.map(state => html`
@@ -156,13 +158,13 @@ function Effects({services}) {
                     <${Link} href=${serviceHref(state.Name)} text=${state.Name} primary/>
                 </li>`)}
         </ul>`;
-    const states = services.map(serviceState).filter(Boolean)
+    const states = problem.Services.map(serviceState).filter(Boolean)
         .sort((one, other) => urgency(problemStatus(one)) - urgency(problemStatus(other)));
     const rest = states.slice(MAX_VISIBLE_EFFECTS);
     return states.length > 0 && html`
         ${list(states.slice(0, MAX_VISIBLE_EFFECTS))}
         ${rest.length > 0 && html`
-            <details>
+            <details open=${open} onToggle=${event => setOpen(event.target.open)}>
                 <summary><span class="disclosure"></span>${rest.length} more affected</summary>
                 ${list(rest)}
             </details>`}`;

@@ -2,6 +2,7 @@
 import {useEffect, useMemo, useRef, useState} from '../vendor/preact.js';
 import {formatNumber} from '../lib/format.js';
 import {html} from '../lib/html.js';
+import {usePlaceState} from '../lib/place.js';
 import {urgency} from '../lib/status.js';
 import {Empty} from './page.js';
 import {Status} from './status.js';
@@ -61,9 +62,9 @@ function ShowMore({remaining, onShow}) {
 }
 
 /** Returns how many of `total` rows to render, and a "Show more" button if rows remain. */
-function useRowLimit(total) {
-    const [limit, setLimit] = useState(CHUNK_SIZE);
-    const onShow = () => setLimit(current => current + CHUNK_SIZE);
+function useRowLimit(name, total) {
+    const [limit, setLimit] = usePlaceState(`rows of ${name}`, CHUNK_SIZE, Math.max);
+    const onShow = () => setLimit(limit + CHUNK_SIZE);
     const button = total > limit
         && html`<${ShowMore} remaining=${total - limit} onShow=${onShow}/>`;
     return [Math.min(limit, total), button];
@@ -71,7 +72,7 @@ function useRowLimit(total) {
 
 /** A list. `children` is a function that renders an item as an `li` element. */
 export function List({items, children}) {
-    const [limit, showMore] = useRowLimit(items.length);
+    const [limit, showMore] = useRowLimit('lists', items.length);
     return html`
         <ul class="list card">
             ${items.slice(0, limit).map(children)}
@@ -79,8 +80,8 @@ export function List({items, children}) {
         </ul>`;
 }
 
-const Row = ({row, columns}) => html`
-    <tr>
+const Row = ({row, columns, rowKey}) => html`
+    <tr data-key=${rowKey(row)}>
         ${columns.map(column => html`
             <td class=${column.class} data-label=${column.labelOnPhone ? column.label : null}>
                 ${column.cell(row)}
@@ -95,7 +96,7 @@ function Chunk({rows, columns, rowKey}) {
     return html`
         <tbody ref=${body} class=${rows.length === CHUNK_SIZE ? 'full' : null}>
             ${(isNear || rows.length < CHUNK_SIZE) && rows.map(row => html`
-                <${Row} key=${rowKey(row)} row=${row} columns=${columns}/>`)}
+                <${Row} key=${rowKey(row)} row=${row} columns=${columns} rowKey=${rowKey}/>`)}
         </tbody>`;
 }
 
@@ -138,7 +139,7 @@ export function Table({name, columns, rows, rowKey}) {
     const [sort, setSort] =
         useState(selectedSorts.get(labels) ?? {label: columns[0].label, order: 'ascending'});
     selectedSorts.set(labels, sort);
-    const [limit, showMore] = useRowLimit(rows.length);
+    const [limit, showMore] = useRowLimit(name, rows.length);
     const sortColumn = columns.find(column => column.label === sort.label);
     const sorted = useMemo(() => sortRows(rows, sortColumn, sort.order), [rows, sort]);
     // Preact skips an unchanged element, so showing more rows does not render the others again.

@@ -1,5 +1,4 @@
 // The traffic view: how each HAProxy routes requests to the instances of a service.
-import {useState} from '../vendor/preact.js';
 import {formatAddress, formatTime, plural, sanitize} from '../lib/format.js';
 import {
     backendState,
@@ -10,6 +9,7 @@ import {
     reportStatus,
 } from '../lib/haproxy-reports.js';
 import {html} from '../lib/html.js';
+import {usePlaceState} from '../lib/place.js';
 import {instanceHref} from '../lib/router.js';
 import {combinedStatus, urgency} from '../lib/status.js';
 import {confirmed, serviceKey} from '../lib/summary.js';
@@ -125,12 +125,14 @@ function BackendTraffic({report, backend, entries}) {
                         This HAProxy has too many instances to report each one. To list them,
                         run <code>registry-haproxy status</code> on <${Name} text=${report.node}/>.
                     </p>`
-                : html`<${Diagram} backend=${backend} status=${status} entries=${entries}/>`}
+                : html`
+                    <${Diagram} report=${report} backend=${backend} status=${status}
+                        entries=${entries}/>`}
         </div>`;
 }
 
-function Diagram({backend, status, entries}) {
-    const [expanded, setExpanded] = useState(false);
+function Diagram({report, backend, status, entries}) {
+    const [expanded, setExpanded] = usePlaceState(`traffic ${report.key} ${backend.key}`, false);
     const allTargets = targetsOf(backend, entries);
     const targets = expanded ? allTargets : allTargets.slice(0, INITIALLY_VISIBLE_TARGETS);
     const routes = backend.routes.length > 0 ? backend.routes : [undefined];

@@ -6,6 +6,9 @@ import {discardDraft, draftPath, forgetBaseline, onDraftChange} from './draft.js
 /** The fragment of the displayed page. It differs from the URL while a navigation is blocked. */
 let displayedHash = location.hash;
 
+/** The ID of the browser history entry of the displayed page. */
+let displayedEntry = identifyEntry();
+
 let pendingChanges = 0;
 let showsSecret = false;
 let listener = () => {};
@@ -17,6 +20,16 @@ export const prefixHref = prefix => prefix ? url`#/kv/${prefix}` : '#/kv';
 export const keyHref = key => url`#/key/${key}`;
 
 const pathOf = hash => hash.replace(/^#?\/?/, '').replace(/\?.*/s, '');
+
+/** Returns the ID of the current history entry, and assigns one if the entry is new. */
+function identifyEntry() {
+    if (!history.state) {
+        history.replaceState({id: Math.random()}, '');
+    }
+    return history.state.id;
+}
+
+export const currentEntry = () => displayedEntry;
 
 function decode(segment) {
     try {
@@ -56,7 +69,7 @@ export function onNavigation(callback) {
 /** Changes the search query without adding a browser history entry. */
 export function setSearch(search) {
     displayedHash = `#/${pathOf(displayedHash)}${search && url`?q=${search}`}`;
-    history.replaceState(null, '', displayedHash);
+    history.replaceState({id: displayedEntry}, '', displayedHash);
     listener();
 }
 
@@ -120,18 +133,29 @@ export function confirmNavigation() {
         forgetBaseline();
     }
     displayedHash = location.hash;
+    displayedEntry = identifyEntry();
     listener();
 }
 
 /** Restores the URL of the displayed page if a navigation is blocked. */
 export function cancelNavigation() {
     if (navigationObstacle()) {
-        history.pushState(null, '', displayedHash);
+        history.pushState({id: displayedEntry}, '', displayedHash);
         listener();
     }
 }
 
 const continueNavigation = () => navigationObstacle() ? listener() : confirmNavigation();
+
+// See place.js.
+history.scrollRestoration = 'manual';
+
+// A link to the displayed page replaces its history entry, and causes no "hashchange".
+addEventListener('popstate', () => {
+    if (!history.state && location.hash === displayedHash) {
+        history.replaceState({id: displayedEntry}, '');
+    }
+});
 
 addEventListener('hashchange', continueNavigation);
 onDraftChange(continueNavigation);

@@ -11,6 +11,7 @@
  * @property {Terms} text what the row shows. A word matches any part of it.
  * @property {Terms} [labels] what the UI writes in many rows. Only a whole word matches it, so that
  *     "pass" finds the service "passport" and not every passing service.
+ * @property {Terms} [exact] terms that only an equal word matches
  * @property {Terms} [is] the row's status, which is also a label
  * @property {Terms} [tag]
  * @property {Terms} [node]
@@ -31,16 +32,28 @@ const flatten = terms => Array.isArray(terms)
 /** @param {string} search */
 const wordsOf = search => search.split(/\s+/).filter(Boolean);
 
+const QUALIFIED = /^(is|tag|node):(.*)/;
+
+/**
+ * Returns the words of a query that have no qualifier, in lowercase and without a leading minus.
+ *
+ * @param {string} search
+ */
+export const plainWords = search => wordsOf(search.toLowerCase())
+    .map(word => word.replace(/^-(?=.)/, ''))
+    .filter(word => !QUALIFIED.test(word));
+
 /**
  * @param {string} word in lowercase
  * @param {Searchable} row
  */
-function hasWord(word, {text, labels, is, tag, node}) {
-    const [, qualifier, value] = /^(is|tag|node):(.*)/.exec(word) ?? [];
+function hasWord(word, {text, labels, exact, is, tag, node}) {
+    const [, qualifier, value] = QUALIFIED.exec(word) ?? [];
     const statuses = flatten(is).map(status => [status, STATUS_ALIASES.get(status)]);
     const qualified = {is: statuses, tag, node}[qualifier];
     return flatten(text).some(term => term.includes(word))
         || flatten([labels, is]).some(label => label.split(/[\s,:()]+/).includes(word))
+        || flatten(exact).includes(word)
         || (qualified !== undefined && flatten(qualified).some(term => term.startsWith(value)));
 }
 

@@ -10,7 +10,7 @@ import {matches} from '../lib/search.js';
 import {keysIndex, query} from '../lib/store.js';
 import {Action} from '../components/action.js';
 import {Field, TextInput} from '../components/form.js';
-import {Empty, ListResult, PageHeader} from '../components/page.js';
+import {Empty, ListResult, PageHeader, Section} from '../components/page.js';
 import {List} from '../components/table.js';
 import {Link, Name} from '../components/text.js';
 
@@ -54,19 +54,41 @@ function KeyList({params: [prefix = ''], search}) {
 }
 
 function Keys({prefix, keys, search}) {
-    const labelOf = key => key.slice(prefix.length) || key;
-    const matching = keys.filter(key => matches(search, {text: labelOf(key)}));
-    const row = key => {
-        const isPrefix = key.endsWith('/') && key !== prefix;
-        return html`
-            <li key=${key} class=${isPrefix ? 'key prefix' : 'key'}>
-                <${Link} href=${isPrefix ? prefixHref(key) : keyHref(key)}
-                    text=${labelOf(key)} primary/>
-            </li>`;
-    };
+    // A word that is only a part of the prefix must not match every key.
+    const searchesPaths = search.toLowerCase().includes(prefix.toLowerCase());
+    const matching = keys.filter(key =>
+        matches(search, {text: searchesPaths ? key : labelOf(key, prefix), exact: `/${key}`}));
     return matching.length > 0
-        ? html`<${List} items=${matching}>${row}<//>`
-        : html`<${Empty}>No keys match your search.<//>`;
+        ? html`<${List} items=${matching}>${key => keyRow(key, prefix)}<//>`
+        : html`<${Empty}>No keys ${prefix && 'with this prefix '}match your search.<//>`;
+}
+
+const labelOf = (key, prefix) => key.slice(prefix.length) || key;
+
+function keyRow(key, prefix) {
+    const isPrefix = key.endsWith('/') && key !== prefix;
+    return html`
+        <li key=${key} class=${isPrefix ? 'key prefix' : 'key'}>
+            <${Link} href=${isPrefix ? prefixHref(key) : keyHref(key)}
+                text=${labelOf(key, prefix)} primary/>
+        </li>`;
+}
+
+/** Reads a search as the full path of a key. Like the CLI, it ignores a leading slash. */
+const searchedKey = search => search.trim().replace(/^\//, '');
+
+/** Returns the paths that a page must watch for {@link MatchingKey}. */
+export function keySearchPaths(search) {
+    const key = searchedKey(search);
+    return search.includes('/') && !whyNotAddressable(key) ? [keysPath(key, false)] : [];
+}
+
+/** The key whose full path is the search, unless the page lists it under `listedPrefix`. */
+export function MatchingKey({search, listedPrefix}) {
+    const key = searchedKey(search);
+    const isListed = listedPrefix !== null && key.startsWith(listedPrefix);
+    return !isListed && query(keysPath(key, false)).data?.includes(key) && html`
+        <${Section} title="Matching key"><ul class="list card">${keyRow(key, '')}</ul><//>`;
 }
 
 function NewKeyForm({prefix}) {

@@ -1,28 +1,37 @@
 // The list of services.
 import {html} from '../lib/html.js';
+import {instanceSearchPaths, instanceWords} from '../lib/instance-search.js';
 import {matches} from '../lib/search.js';
 import {SERVERS_SERVICE} from '../lib/status.js';
 import {query} from '../lib/store.js';
 import {serviceHealth, serviceKey, serviceState, serviceStates} from '../lib/summary.js';
-import {ListResult, PageHeader} from '../components/page.js';
+import {ListResult, PageHeader, Pending} from '../components/page.js';
 import {StatusFilter} from '../components/status.js';
 import {statusColumn, Table} from '../components/table.js';
 import {Name, ServiceLink, Tags} from '../components/text.js';
 
-export const SERVICES = '/v1/internal/ui/services';
+const SERVICES = '/v1/internal/ui/services';
 
 export const servicesPage = {
     title: () => 'Services',
-    watches: () => [SERVICES],
+    watches: ({search}) => [SERVICES, ...instanceSearchPaths(search)],
     View: ({search}) => html`
         <${PageHeader} title="Services" docs="guides/register-services.md"/>
         <${ListResult} result=${allServices()} items="services" resource="service"
             empty="No services are registered.">
             ${() => html`
                 <${StatusFilter} rowsFor=${matchingServices} search=${search} href="#/services"/>
-                <${ServiceTable} rows=${matchingServices(search)}/>`}
+                <${SearchResults} search=${search}/>`}
         <//>`,
 };
+
+function SearchResults({search}) {
+    const rows = matchingServices(search);
+    const pending = instanceSearchPaths(search).map(query).find(result => !result.data);
+    return rows.length === 0 && pending
+        ? html`<${Pending} result=${pending}/>`
+        : html`<${ServiceTable} rows=${rows}/>`;
+}
 
 /** Returns the catalog's services, and those that have disappeared or were rejected. */
 function allServices() {
@@ -34,15 +43,23 @@ function allServices() {
     return result.data ? {...result, data: [...result.data, ...missing]} : result;
 }
 
-/** Returns the rows for {@link ServiceTable}. The page must watch {@link SERVICES}. */
+/** Returns the rows for {@link ServiceTable}, from the paths that {@link servicesPage} watches. */
 export function matchingServices(search) {
+    const instanceWordsOf = instanceWords(search);
     return (allServices().data ?? []).map(service => {
         const {Name, InstanceCount, ChecksWarning, ChecksCritical} = service;
         const health = serviceHealth(Name, InstanceCount, ChecksWarning + ChecksCritical === 0);
         return {...service, state: serviceState(Name), ...health};
     }).filter(({Name, Tags, Nodes, status, detail}) => {
         const labels = [detail, Name === SERVERS_SERVICE && 'built-in'];
-        return matches(search, {text: [Name, Tags], labels, is: status, tag: Tags, node: Nodes});
+        return matches(search, {
+            text: [Name, Tags],
+            labels,
+            exact: instanceWordsOf(Name),
+            is: status,
+            tag: Tags,
+            node: Nodes,
+        });
     });
 }
 
