@@ -116,8 +116,13 @@ final class UiEditingIT {
         browser.click("footer button", "Pause updates");
         for (String value : List.of("first", "second")) {
             browser.fill("textarea", value);
+            browser.value("performance.clearResourceTimings()");
             browser.click("button", "Save");
             awaitSaved();
+            // A save reads the key twice. The second read must not see the write below.
+            browser.awaitTrue("""
+                    performance.getEntriesByType('resource').filter(each => each.name.includes('/v1/kv/paused')).length >= 2
+                    """);
         }
 
         agent.put("/v1/kv/paused", "theirs");
