@@ -72,7 +72,7 @@ services:
     # split: [{tags: [canary], percent: 5}]   # fixed percentages of the traffic for subsets of the instances
     # single_writer: false        # true sends all traffic to one instance, the same one in every HAProxy
     # drain: 30s                  # how long connections to a removed instance may stay open
-    # By default, the last healthy instances stay in use while all are critical, until HAProxy cannot connect to them.
+    # By default, the last healthy instances stay in use unless one of their own checks is critical.
     # on_empty: drop              # when no instance is healthy: keep the last ones, drop them, or {after: 30s}
     # Without a path, HAProxy only checks that it can connect, and a frozen process passes that check.
     # check: {path: /health, expect: 200-399, interval: 500ms, fast_interval: 100ms, timeout: 2s, fall: 5, rise: 2}
