@@ -51,6 +51,7 @@ final class UiNavigationIT {
                 """.formatted(number, "a-long-tag ".repeat(9)));
         transact("{\"KV\": {\"Verb\": \"set\", \"Key\": \"d/web/k%03d\"}}"::formatted);
         agent.put("/v1/kv/other/my%20key", "");
+        agent.put("/v1/kv/top", "");
         for (int number = 0; number < 40; number++) {
             agent.put("/v1/acl/policy", "{\"Name\": \"policy-%d\"}".formatted(number));
         }
@@ -141,6 +142,8 @@ final class UiNavigationIT {
         "kv/d/,     D/web/k31 -k310 k319, web/k319",
         "kv,        d/web/k005,         d/web/k005",
         "kv/d/web/, other/my key,       other/my key",
+        "kv/d/web/, top,                top",
+        "nodes,     /top,               top",
         "nodes,     d/web/k005,         d/web/k005"
     })
     void searchFindsKeyByItsFullPath(String page, String search, String row) {

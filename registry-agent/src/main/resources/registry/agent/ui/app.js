@@ -93,7 +93,7 @@ function renderApp() {
         togglePause();
     }
     const searchPaths = route.search
-        ? [...servicesPage.watches(route), ...nodesPage.watches(), ...keySearchPaths(route.search)]
+        ? [...servicesPage.watches(route), ...nodesPage.watches(), ...keySearchPaths(route)]
         : [];
     const watched = [...new Set([...(page.watches?.(route) ?? []), ...searchPaths])];
     const polled = [...IDENTITY_PATHS, DATACENTERS, ...(page.polls?.(route) ?? [])];

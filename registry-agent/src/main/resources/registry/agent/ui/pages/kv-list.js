@@ -78,9 +78,11 @@ function keyRow(key, prefix) {
 const searchedKey = search => search.trim().replace(/^\//, '');
 
 /** Returns the paths that a page must watch for {@link MatchingKey}. */
-export function keySearchPaths(search) {
+export function keySearchPaths({section, search}) {
     const key = searchedKey(search);
-    return search.includes('/') && !whyNotAddressable(key) ? [keysPath(key, false)] : [];
+    // A search for a service or node must not scan the KV store, or cause an ACL denial there.
+    const mayBeKey = search.includes('/') || ['kv', 'key'].includes(section);
+    return mayBeKey && !whyNotAddressable(key) ? [keysPath(key, false)] : [];
 }
 
 /** The key whose full path is the search, unless the page lists it under `listedPrefix`. */
