@@ -33,6 +33,7 @@ import registry.common.identity.FailureTimeouts;
 import registry.common.task.Clock;
 import registry.server.TestServer;
 import registry.server.catalog.CatalogOp;
+import registry.server.catalog.CatalogTable;
 import registry.server.catalog.HealthHistoryTable;
 import registry.server.fsm.Fsm;
 import registry.server.fsm.LogProposer;
@@ -501,6 +502,22 @@ class DisappearanceTest {
     }
 
     @Test
+    void lossOfHaproxyStartsWithItsEarliestSign() {
+        Instant problemSince = now().minusSeconds(600);
+        publish("lb1", "\"problem\":\"no response\",\"problemSince\":\"%s\",".formatted(problemSince), false);
+        publish("lb2", "", false);
+        publish("lb3", "", false);
+        setNode("lb3", "critical");
+
+        Observations observed = observations();
+        var balancers = new LoadBalancers(test.state(), new HistoryIndex(test.state(), _ -> false), observed);
+
+        Instant failedAt = observed.unreachableSince(CatalogTable.check(test.state(), "lb3", HealthCheck.SERF_HEALTH));
+        assertThat(failedAt).isNotNull();
+        assertThat(balancers.all()).map(LoadBalancer::since).containsExactly(problemSince, null, failedAt);
+    }
+
+    @Test
     void ignoresAndKeepsReportsThatWereCopiedFromAnotherCluster() {
         test.put("registry-haproxy/lb/x", """
                 {"node":"lb","serving":true,"reportedAt":"%s","services":[{"service":"web","up":1}]}
@@ -705,19 +722,20 @@ class DisappearanceTest {
         return Instant.now().plus(elapsed);
     }
 
-    private HealthEvaluator evaluator() {
+    private Observations observations() {
         var servers = new Servers(true, 1, new TreeMap<>(), new TreeSet<>());
-        return new HealthEvaluator(
-                test.state(),
-                new Observations(
-                        now(),
-                        servers,
-                        unreachableHosts,
-                        _ -> now().minus(renewalAge),
-                        _ -> true,
-                        timeouts,
-                        new FlapWindow().entries(now(), 0)),
-                "");
+        return new Observations(
+                now(),
+                servers,
+                unreachableHosts,
+                _ -> now().minus(renewalAge),
+                _ -> true,
+                timeouts,
+                new FlapWindow().entries(now(), 0));
+    }
+
+    private HealthEvaluator evaluator() {
+        return new HealthEvaluator(test.state(), observations(), "");
     }
 
     private HealthSummary summary() {
