@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
+import registry.common.os.TextFiles;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Launcher;
 
@@ -50,7 +51,7 @@ final class ProcessLimitIT {
             agent.spawn();
             awaitStatus(agent, "tcp", "passing");
             awaitStatus(agent, "script", "passing");
-            await().ignoreExceptions().until(() -> !hasThread(agent, "disk-io"));
+            await().ignoreExceptions().until(() -> countThreads(agent, "disk-io") == 0);
 
             setProcessLimit(agent, 1);
             application.close();
@@ -69,6 +70,16 @@ final class ProcessLimitIT {
         }
     }
 
+    @Test
+    void limitsCarriersOnHostWithManyCpus() throws Exception {
+        try (AgentProcess agent = AgentProcess.agent()
+                .environment("REGISTRY_JAVA_OPTS", "-XX:ActiveProcessorCount=64")
+                .start()) {
+            // The JDK adds spare carriers while some are blocked.
+            assertThat(countThreads(agent, "ForkJoinPool-")).isBetween(1L, 32L);
+        }
+    }
+
     private static ServerSocket listen(int port) throws IOException {
         return new ServerSocket(port, /* backlog= */ 1_000, InetAddress.getLoopbackAddress());
     }
@@ -80,15 +91,12 @@ final class ProcessLimitIT {
         assertThat(result.exit()).as(result.all()).isZero();
     }
 
-    private static boolean hasThread(AgentProcess agent, String name) throws IOException {
+    private static long countThreads(AgentProcess agent, String prefix) throws IOException {
         try (Stream<Path> threads = Files.list(Path.of("/proc/" + agent.pid() + "/task"))) {
-            for (Path thread : threads.toList()) {
-                if (Files.readString(thread.resolve("comm")).startsWith(name)) {
-                    return true;
-                }
-            }
+            return threads.flatMap(thread -> TextFiles.lines(thread.resolve("comm")).stream())
+                    .filter(name -> name.startsWith(prefix))
+                    .count();
         }
-        return false;
     }
 
     private static void awaitStatus(AgentProcess agent, String id, String status) {

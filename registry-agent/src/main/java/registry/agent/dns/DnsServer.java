@@ -37,6 +37,7 @@ import registry.common.os.FileDescriptorLimit;
 import registry.common.os.ListenException;
 import registry.common.task.Cancellation;
 import registry.common.task.Clock;
+import registry.common.task.SchedulerThreads;
 import registry.rpc.ServerClient;
 
 /**
@@ -92,8 +93,7 @@ public final class DnsServer implements AutoCloseable {
      * The permits for answering TCP queries from memory. There is one permit for every two CPUs, so that TCP queries
      * cannot occupy all CPUs.
      */
-    private final Semaphore cpuPermits =
-            new Semaphore(Math.max(1, Runtime.getRuntime().availableProcessors() / 2), true);
+    private final Semaphore cpuPermits = new Semaphore(Math.max(1, SchedulerThreads.CPUS / 2), true);
 
     private final List<AutoCloseable> listeners = new ArrayList<>();
     private final Set<Socket> openSockets = ConcurrentHashMap.newKeySet();

@@ -12,6 +12,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
+import registry.common.task.SchedulerThreads;
 
 /**
  * Prevents one client from monopolizing the virtual thread scheduler.
@@ -37,7 +38,7 @@ import org.jspecify.annotations.Nullable;
 public final class FairScheduler {
     /** The process-wide scheduler for incoming HTTP and RPC requests. */
     public static final FairScheduler REQUESTS =
-            new FairScheduler(Math.max(2, Runtime.getRuntime().availableProcessors()), TimeUnit.SECONDS.toNanos(5));
+            new FairScheduler(Math.max(2, SchedulerThreads.CPUS), TimeUnit.SECONDS.toNanos(5));
 
     static final int BATCH_SIZE = 32;
 

@@ -12,6 +12,14 @@ import org.slf4j.LoggerFactory;
  * timed wait, or can never wait for a socket.
  */
 public final class SchedulerThreads {
+    /** Each carrier counts against the process limit, and costs memory even if it is idle. */
+    private static final int MAX_CARRIERS = 16;
+
+    /** The number of CPUs that virtual threads use by default. */
+    public static final int CPUS = Math.min(MAX_CARRIERS, Runtime.getRuntime().availableProcessors());
+
+    private static final String PARALLELISM = "jdk.virtualThreadScheduler.parallelism";
+
     /** Less than the 30 seconds after which the JDK stops the carriers of an idle scheduler. */
     private static final Duration KEEP_ALIVE_INTERVAL = Duration.ofSeconds(20);
 
@@ -20,11 +28,11 @@ public final class SchedulerThreads {
 
     private SchedulerThreads() {}
 
-    /** Starts the threads in the background. A long-running process calls this once, at startup. */
+    /** Starts the threads in the background. A long-running process calls this once, before any virtual thread. */
     public static void start() {
         Clock.SYSTEM.after(Duration.ZERO, () -> {});
-        int carriers = Integer.getInteger(
-                "jdk.virtualThreadScheduler.parallelism", Runtime.getRuntime().availableProcessors());
+        int carriers = Integer.getInteger(PARALLELISM, CPUS);
+        System.setProperty(PARALLELISM, Integer.toString(carriers));
         var missing = new CountDownLatch(carriers);
         for (int i = 0; i < carriers; i++) {
             Clock.SYSTEM.start("start-carrier", () -> occupyCarrier(missing));

@@ -8,6 +8,7 @@ import java.io.OutputStream;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import registry.common.task.SchedulerThreads;
 import registry.rpc.StreamingBody;
 import registry.server.state.StateStore;
 
@@ -20,8 +21,7 @@ import registry.server.state.StateStore;
  * rows may exceed an eighth of the heap, and half of the heap is in use, the writing thread is interrupted.
  */
 public final class ThrottledBody implements StreamingBody {
-    private static final Semaphore CPU_PERMITS =
-            new Semaphore(Math.max(1, Runtime.getRuntime().availableProcessors() / 2), true);
+    private static final Semaphore CPU_PERMITS = new Semaphore(Math.max(1, SchedulerThreads.CPUS / 2), true);
     private static final int CHUNK_BYTES = 32 << 10;
     private static final long CHECK_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
