@@ -167,7 +167,7 @@ class ExtremeValuesTest {
             entry("ServiceChecks", List.of()),
             // Query names must be unique. Include the empty name, because a query without a
             // name never conflicts with another query.
-            entry("PreparedQuery.Name", strings("", "a", "b")),
+            entry("PreparedQuery.Name", strings("", "a", "b", "c", "d", "e", "f")),
             entry("PreparedQuery.Session", List.of()),
             entry("Template.Type", strings("", "name_prefix_match")),
             entry("SecretID", List.of()),
