@@ -18,6 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import registry.it.fixture.AgentProcess;
 import registry.it.fixture.Browser;
+import tools.jackson.databind.JsonNode;
 
 /** Tests how a user finds a row in the web UI: with the search, or by going back to it. */
 final class UiNavigationIT {
@@ -40,6 +41,7 @@ final class UiNavigationIT {
         Browser.assumeInstalled();
         agent = AgentProcess.agent()
                 .with("ui_config", Map.of("enabled", true))
+                .with("acl_enable_key_list_policy", true)
                 .denyByDefault("initial_management", "root")
                 .start();
         agent.put("/v1/catalog/register", """
@@ -58,10 +60,7 @@ final class UiNavigationIT {
         proxy = new FaultyProxy(agent.http());
         browser = new Browser(profile);
         browser.setWidth(1280);
-        browser.open(proxy.uiUrl() + "#/sign-in");
-        browser.fill("[name=token]", "root");
-        browser.press("Enter");
-        browser.awaitText(".identity", "Initial Management Token");
+        signIn("root", "Initial Management Token");
     }
 
     @AfterEach
@@ -155,6 +154,27 @@ final class UiNavigationIT {
     }
 
     @Test
+    void searchForKeyCausesNoDenial() throws Exception {
+        agent.put("/v1/acl/policy", """
+                {"Name": "keys", "Rules": "key_prefix \\"d/\\" {policy = \\"list\\"} key \\"top\\" {policy = \\"read\\"}"}
+                """);
+        JsonNode token =
+                agent.putJson("/v1/acl/token", "{\"Description\": \"Ann\", \"Policies\": [{\"Name\": \"keys\"}]}");
+        signIn(token.path("SecretID").asString(), "Ann");
+        try {
+            show("kv/d/?q=web/k005");
+            browser.awaitTexts(".key", "web/k005");
+            browser.fill("#search", "top");
+            browser.awaitTexts(".key", "top");
+
+            assertThat(agent.getJson("/v1/acl/denials").findValuesAsString("Name"))
+                    .doesNotContain("web/k005", "top");
+        } finally {
+            signIn("root", "Initial Management Token");
+        }
+    }
+
+    @Test
     void partOfThePrefixMatchesNoKey() {
         show("kv/d/web/?q=web");
 
@@ -186,6 +206,13 @@ final class UiNavigationIT {
         browser.fill("#search", search);
 
         browser.awaitText(".empty", "No services match");
+    }
+
+    private static void signIn(String secret, String description) {
+        browser.open(proxy.uiUrl() + "#/sign-in");
+        browser.fill("[name=token]", secret);
+        browser.press("Enter");
+        browser.awaitText(".identity", description);
     }
 
     private static void transact(IntFunction<String> operation) throws Exception {

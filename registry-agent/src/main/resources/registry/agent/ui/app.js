@@ -26,7 +26,7 @@ import {clusterPage} from './pages/cluster.js';
 import {haproxyPage} from './pages/haproxy.js';
 import {instancePage} from './pages/instance.js';
 import {kvEditorPage} from './pages/kv-editor.js';
-import {keySearchPaths, kvListPage, MatchingKey} from './pages/kv-list.js';
+import {kvListPage, MatchingKey} from './pages/kv-list.js';
 import {nodePage} from './pages/node.js';
 import {matchingNodes, nodesPage, NodeTable} from './pages/nodes.js';
 import {notFoundPage} from './pages/not-found.js';
@@ -93,7 +93,7 @@ function renderApp() {
         togglePause();
     }
     const searchPaths = route.search
-        ? [...servicesPage.watches(route), ...nodesPage.watches(), ...keySearchPaths(route)]
+        ? [...servicesPage.watches(route), ...nodesPage.watches()]
         : [];
     const watched = [...new Set([...(page.watches?.(route) ?? []), ...searchPaths])];
     const polled = [...IDENTITY_PATHS, DATACENTERS, ...(page.polls?.(route) ?? [])];
@@ -128,11 +128,11 @@ function renderApp() {
 const hasResult = path => query(path).data !== undefined || query(path).error !== undefined;
 
 /** The key, services and nodes that match the search. Every page shows them below its results. */
-function GlobalSearchResults({search, params, page}) {
+function GlobalSearchResults({section, search, params, page}) {
     const services = page === servicesPage ? [] : matchingServices(search);
     const nodes = page === nodesPage ? [] : matchingNodes(search);
     return html`
-        <${MatchingKey} search=${search}
+        <${MatchingKey} section=${section} search=${search}
             listedPrefix=${page === kvListPage ? params[0] ?? '' : null}/>
         ${services.length > 0 && html`
             <${Section} title="Matching services"><${ServiceTable} rows=${services}/><//>`}

@@ -1,13 +1,14 @@
 // The keys under a prefix.
 import {useEffect, useState} from '../vendor/preact.js';
-import {url} from '../lib/api.js';
+import {inBackground, request, url} from '../lib/api.js';
 import {config} from '../lib/config.js';
 import {nameList, plural} from '../lib/format.js';
 import {html} from '../lib/html.js';
 import {kvCommand, kvTransaction, readPrefix, whyNotAddressable} from '../lib/kv.js';
+import {usePermission} from '../lib/permissions.js';
 import {keyHref, navigate, prefixHref} from '../lib/router.js';
 import {matches} from '../lib/search.js';
-import {keysIndex, query} from '../lib/store.js';
+import {hasNoLeader, keysIndex, query} from '../lib/store.js';
 import {Action} from '../components/action.js';
 import {Field, TextInput} from '../components/form.js';
 import {Empty, ListResult, PageHeader, Section} from '../components/page.js';
@@ -74,23 +75,32 @@ function keyRow(key, prefix) {
         </li>`;
 }
 
-/** Reads a search as the full path of a key. Like the CLI, it ignores a leading slash. */
-const searchedKey = search => search.trim().replace(/^\//, '');
-
-/** Returns the paths that a page must watch for {@link MatchingKey}. */
-export function keySearchPaths({section, search}) {
-    const key = searchedKey(search);
-    // A search for a service or node must not scan the KV store, or cause an ACL denial there.
+/** The key whose full path is the search, unless the page lists it under `listedPrefix`. */
+export function MatchingKey({section, search, listedPrefix}) {
+    // Like the CLI, ignore a leading slash.
+    const name = search.trim().replace(/^\//, '');
     const mayBeKey = search.includes('/') || ['kv', 'key'].includes(section);
-    return mayBeKey && !whyNotAddressable(key) ? [keysPath(key, false)] : [];
+    const isListed = listedPrefix !== null && name.startsWith(listedPrefix);
+    return name && mayBeKey && !isListed && !whyNotAddressable(name)
+        && html`<${ExistingKey} key=${name} name=${name}/>`;
 }
 
-/** The key whose full path is the search, unless the page lists it under `listedPrefix`. */
-export function MatchingKey({search, listedPrefix}) {
-    const key = searchedKey(search);
-    const isListed = listedPrefix !== null && key.startsWith(listedPrefix);
-    return !isListed && query(keysPath(key, false)).data?.includes(key) && html`
-        <${Section} title="Matching key"><ul class="list card">${keyRow(key, '')}</ul><//>`;
+/** Reads the key only if the token may, because each keystroke would otherwise record a denial. */
+function ExistingKey({name}) {
+    const canRead = usePermission('key', 'read', name);
+    const [exists, setExists] = useState(false);
+    useEffect(() => {
+        const controller = new AbortController();
+        if (canRead) {
+            const path = url`/v1/kv/${name}` + (hasNoLeader() ? '?stale' : '');
+            request('GET', path, inBackground(controller.signal))
+                .then(() => true, () => false)
+                .then(result => controller.signal.aborted || setExists(result));
+        }
+        return () => controller.abort();
+    }, [canRead, keysIndex(), hasNoLeader()]);
+    return canRead && exists && html`
+        <${Section} title="Matching key"><ul class="list card">${keyRow(name, '')}</ul><//>`;
 }
 
 function NewKeyForm({prefix}) {
