@@ -1,7 +1,7 @@
 import './browser-globals.js';
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
-import {selectsUnhealthy} from '#ui/lib/haproxy-reports.js';
+import {selectsUnhealthy, stateInOutage} from '#ui/lib/haproxy-reports.js';
 
 const BACKEND = {servers: [{instance: 'n1/a'}], excluded: [], drained: 0, detailsOmitted: false};
 
@@ -32,4 +32,18 @@ test('a backend is affected by an instance whose name its report escapes or trun
     for (const [id, name] of Object.entries(reported)) {
         assert.ok(selectsUnhealthy({...BACKEND, excluded: [name]}, stateWith(id)), name);
     }
+});
+
+const down = Healthy => ({Name: 'web', State: 'down', Instances: 3, Healthy});
+
+test('a backend that still has its dead instances up is down', () => {
+    const stuck = {up: 3, differences: [{server: 's1'}]};
+    assert.equal(stateInOutage(stuck, down(0), true).State, 'down');
+    assert.equal(stateInOutage(stuck, down(1), true).State, 'degraded');
+});
+
+test('passing instances are never the reason why a backend is degraded', () => {
+    const backend = {up: 3, differences: []};
+    assert.equal(stateInOutage(backend, down(3), false), undefined);
+    assert.equal(stateInOutage(backend, down(3), true).Detail, '');
 });

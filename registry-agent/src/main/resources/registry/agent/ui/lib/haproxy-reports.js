@@ -151,13 +151,28 @@ export function selectsUnhealthy({servers, excluded, drained, detailsOmitted}, s
 }
 
 /** Returns whether a backend has no instance that it should use, or its requests fail. */
-const hasOutage = backend =>
-    isUnavailable(backend) || backend.stale || backend.failureImpact === 'outage';
+const hasOutage = (backend, state) =>
+    isUnavailable(backend) || backend.stale || backend.failureImpact === 'outage'
+    || (state.Healthy === 0 && backend.up > 0 && differsFromCatalog(backend));
 
 /**
- * Returns the state of a backend's service, unless only instances of other backends cause it. The
- * outage of one backend makes its service down, but at most degrades the other backends.
+ * Returns the state of a backend whose service is down. The outage of one backend makes its service
+ * down, but at most degrades the other backends.
  */
+export function stateInOutage(backend, state, hasOwnFailure) {
+    if (hasOutage(backend, state)) {
+        return state;
+    }
+    const {Name, Healthy, Instances} = state;
+    const degraded = {...state, State: 'degraded', Title: 'This backend is degraded'};
+    if (Healthy === Instances) {
+        return hasOwnFailure ? {...degraded, Detail: ''} : undefined;
+    }
+    const Detail = `${Name} has ${Healthy} of ${plural(Instances, 'instance')} passing`;
+    return {...degraded, Detail};
+}
+
+/** Returns the state of a backend's service, unless only instances of other backends cause it. */
 export function backendState(backend) {
     const state = backend.datacenter ? undefined : serviceState(backend.service);
     const hasOwnFailure = backend.up === 0 || backend.failedPercent > 0
@@ -165,12 +180,7 @@ export function backendState(backend) {
     if (!state || !(hasOwnFailure || selectsUnhealthy(backend, state))) {
         return undefined;
     }
-    if (state.State !== 'down' || hasOutage(backend)) {
-        return state;
-    }
-    const {Name, Healthy, Instances} = state;
-    const Detail = `${Name} has ${Healthy} of ${plural(Instances, 'instance')} passing`;
-    return {...state, State: 'degraded', Title: 'This backend is degraded', Detail};
+    return state.State === 'down' ? stateInOutage(backend, state, hasOwnFailure) : state;
 }
 
 /**

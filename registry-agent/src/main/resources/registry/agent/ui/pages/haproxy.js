@@ -102,7 +102,7 @@ function backendDetails(backend) {
     const {stale, failingServers, differences, omittedDifferences} = backend;
     const state = backendState(backend);
     const lines = [
-        state && `${state.Title}: ${state.Detail}`,
+        state && [state.Title, state.Detail].filter(Boolean).join(': '),
         stale && 'The catalog has no healthy instance, so HAProxy keeps the last known instances',
         ...failingServers.map(server => `${server}: Requests fail`),
         ...differences.map(({server, state, reason}) =>
