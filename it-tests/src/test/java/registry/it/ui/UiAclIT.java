@@ -261,6 +261,9 @@ final class UiAclIT {
         browser.click("form .primary", "");
         browser.awaitText(".properties", "Policy reader");
         if (isNew) {
+            assertThat(browser.texts("dt, .field-label"))
+                    .filteredOn("Accessor ID"::equalsIgnoreCase)
+                    .hasSize(1);
             browser.click("button", "Done");
             browser.awaitText("h1", "Access control");
         } else {

@@ -180,7 +180,7 @@ function NewSecret({token}) {
                 An earlier attempt had already created this token, so any later edits were not
                 applied. Check its permissions and expiration time.
             <//>`}
-        <${TokenProperties} token=${token}/>
+        <${TokenProperties} token=${token} omitsId/>
         <div class="form card stack">
             <${Notice} status="warning" role="status">
                 Copy the secret now. The web UI does not show it again.
@@ -299,10 +299,10 @@ const display = value => typeof value === 'string' ? value : JSON.stringify(valu
 const permissionsEntry = holder =>
     ['Permissions', html`<${Grants} holder=${holder} roles=${query(ROLE.listPath).data}/>`];
 
-const TokenProperties = ({token}) => html`
+const TokenProperties = ({token, omitsId}) => html`
     <${Properties} entries=${[
         permissionsEntry(token),
-        ['Accessor ID', token.AccessorID],
+        ['Accessor ID', !omitsId && token.AccessorID],
         ['Scope', token.Local ? 'Local' : 'Global'],
         ['Created', formatTime(token.CreateTime)],
         ['Expires', token.ExpirationTime ? formatTime(token.ExpirationTime) : 'Never'],
