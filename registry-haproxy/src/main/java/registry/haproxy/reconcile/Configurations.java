@@ -82,6 +82,9 @@ public final class Configurations {
     private volatile Reading reading;
     private volatile @Nullable PublishedServices accepted;
 
+    /** The file whose warnings have been logged. Only the reconciler uses this field. */
+    private @Nullable PublishedServices warnedFile;
+
     /**
      * Creates the configurations of a starting process. Blocks like {@link #update}.
      *
@@ -143,9 +146,8 @@ public final class Configurations {
         PublishedServices before = accepted;
         boolean hasNewRule = before != null && !before.source().publish().containsAll(config.publish());
         String ruleError = hasNewRule ? file.ruleError() : null;
-        ControllerConfig examples = PublishedServices.withExamples(config);
-        ConfigRenderer.pathWarnings(examples).forEach(warning -> log.warn("{}", PublishedServices.nameRule(warning)));
-        String error = ruleError != null ? ruleError : ConfigRenderer.backupLimitError(examples);
+        String error =
+                ruleError != null ? ruleError : ConfigRenderer.backupLimitError(PublishedServices.withExamples(config));
         return new Reading(number, file, file.source().fingerprint(), restartKeys, error);
     }
 
@@ -156,6 +158,7 @@ public final class Configurations {
      * @param isTakeover whether HAProxy has a configuration that the controller did not generate
      */
     Renderers follow(Reading last, @Nullable Structure running, boolean isTakeover, Version haproxy) {
+        logWarningsOnce(last.file());
         PublishedServices before = accepted;
         if (running == null) {
             accepted = isTakeover ? null : before;
@@ -181,6 +184,13 @@ public final class Configurations {
                         ? null
                         : editRenderer.apply(key.apply(last.file().config())),
                 isListed);
+    }
+
+    private void logWarningsOnce(PublishedServices file) {
+        if (!file.equals(warnedFile)) {
+            warnedFile = file;
+            file.pathWarnings().forEach(warning -> log.warn("{}", warning));
+        }
     }
 
     /**

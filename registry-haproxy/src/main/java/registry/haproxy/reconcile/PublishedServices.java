@@ -24,6 +24,7 @@ import registry.haproxy.config.LogSanitizer;
 import registry.haproxy.config.PublishRule;
 import registry.haproxy.reload.ConfigWriter;
 import registry.haproxy.render.ConfigFile;
+import registry.haproxy.render.ConfigRenderer;
 
 /**
  * One version of the configuration, extended with a backend and a route for each {@code publish} rule and each service
@@ -190,6 +191,13 @@ public final class PublishedServices {
         } catch (IOException e) {
             return null; // The reconciler will hit the same error and report it.
         }
+    }
+
+    /** Returns the {@link ConfigRenderer#pathWarnings} of the file, including those of its publish rules. */
+    List<String> pathWarnings() {
+        return ConfigRenderer.pathWarnings(withExamples(baseConfig)).stream()
+                .map(PublishedServices::nameRule)
+                .toList();
     }
 
     /** Adds a service for each rule, so that a validation covers the rule even if no service matches it yet. */
