@@ -235,8 +235,10 @@ final class PatroniIT {
         for (MatchResult connection : connections) {
             TreeMap<Long, Boolean> stateChanges = isUp.getOrDefault(connection.group(1), new TreeMap<>());
             long accepted = Long.parseLong(connection.group(2));
-            long opened = accepted + Long.parseLong(connection.group(3)) + Long.parseLong(connection.group(4));
             long closed = accepted + Long.parseLong(connection.group(5));
+            // In TCP mode, HAProxy adds a millisecond to %Tw, so %Tw + %Tc can exceed %Tt for a short connection.
+            long opened = Math.min(
+                    closed, accepted + Long.parseLong(connection.group(3)) + Long.parseLong(connection.group(4)));
             Long from = stateChanges.floorKey(opened - CLOCK_MARGIN_MILLIS);
             assertThat(stateChanges
                             .subMap(from == null ? 0 : from, opened + CLOCK_MARGIN_MILLIS)
