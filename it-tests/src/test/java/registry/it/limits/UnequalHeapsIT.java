@@ -50,6 +50,9 @@ final class UnequalHeapsIT {
     }
 
     private void runRound(RegistryClient client, Node smallest) throws Exception {
+        // The previous round ends by restoring its keys. If they accumulate, the snapshot can become too large for the
+        // smallest heap to restore.
+        deleteKeys(client);
         for (int i = random.nextInt(10, 30); i > 0; i--) {
             await().until(() -> putNewKey(client).isOk());
         }
@@ -80,8 +83,7 @@ final class UnequalHeapsIT {
         smallest.restart();
         await().ignoreExceptions().until(() -> keys(smallest.client(), "stale").equals(keys));
 
-        await().until(() -> client.send("DELETE", "/v1/kv/fill/?recurse", new byte[0], TIMEOUT)
-                .isOk());
+        deleteKeys(client);
         await().until(() -> putNewKey(client).isOk());
         await().until(() -> !summary(client).contains(PROBLEM));
         assertThat(restore(client, small)).isEqualTo("200 ");
@@ -105,6 +107,11 @@ final class UnequalHeapsIT {
         var value = new byte[random.nextInt(400_000)];
         random.nextBytes(value);
         return client.put("/v1/kv/fill/" + nextKey++, value, TIMEOUT);
+    }
+
+    private static void deleteKeys(RegistryClient client) {
+        await().until(() -> client.send("DELETE", "/v1/kv/fill/?recurse", new byte[0], TIMEOUT)
+                .isOk());
     }
 
     private static String keys(RegistryClient client, String consistency) throws Exception {
