@@ -10,6 +10,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.module.ModuleDescriptor.Version;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 import registry.haproxy.config.ConfigReader;
 import registry.haproxy.reconcile.Configurations;
+import registry.haproxy.runtime.HaproxyVersion;
 
 /** Tests that no spelling of a path escapes a user's rule, and that other paths reach the instance unchanged. */
 @Tag("verify")
@@ -87,7 +89,10 @@ final class PathRulesTest extends ControllerFixture {
         bind("variable", "frontend: ['http-request set-var(txn.p) path']", Rejects.BOTH);
         bind("rewrite", "frontend: ['http-request replace-path ^/v1(.*) \\1', '" + DENY + "']", Rejects.BOTH);
         bind("comment", "frontend: ['acl a path_beg /admin/#why', http-request deny if a]", Rejects.BOTH);
-        bind("unset", "frontend: ['acl a path_beg /admin/ \"$UNSET\"', http-request deny if a]", Rejects.BOTH);
+        // HAProxy 3.3 and later reject an empty argument. Earlier versions ignore the rest of the line.
+        if (HaproxyVersion.ofBinary(RealHaproxy.binary()).orElseThrow().compareTo(Version.parse("3.3")) < 0) {
+            bind("unset", "frontend: ['acl a path_beg /admin/ \"$UNSET\"', http-request deny if a]", Rejects.BOTH);
+        }
         bind("opted-out", "allow_ambiguous_paths: true, frontend: ['" + DENY + "']", Rejects.NONE);
         Files.writeString(
                 directory.resolve("template"),
