@@ -52,6 +52,11 @@ class UnequalHeapsTest {
     }
 
     @Test
+    void rejectionNamesEitherOfTwoEqualHeaps() throws IOException {
+        run(1_799_550_017, 1);
+    }
+
+    @Test
     @Tag("soak")
     void smallestHeapDecidesWithManySeeds() throws IOException {
         run(Long.getLong("registry.seed", 1), 100);
@@ -139,9 +144,15 @@ class UnequalHeapsTest {
         private void assertRejectionIsJustified(ApiException rejection) {
             Pressure pressure = leader.admission.pressure();
             assertThat(pressure.rejectsNewKeys()).isTrue();
-            String node = pressure.servers().getFirst().node();
-            assertThat(rejection).hasMessageContaining("heap memory on server \"" + node + "\"");
-            assertThat(host(node).percentWithLeaderState()).isBetween(56L, 74L);
+            Usage worst = pressure.servers().getFirst();
+            assertThat(host(worst.node()).percentWithLeaderState()).isBetween(56L, 74L);
+            // A write checks the leader's own heap, while pressure() uses the leader's last report, which can be lower.
+            // They may therefore name different servers with equal heaps.
+            assertThat(pressure.servers()).anySatisfy(heap -> {
+                assertThat(rejection).hasMessageContaining("heap memory on server \"" + heap.node() + "\"");
+                assertThat(heap.maxBytes()).isEqualTo(worst.maxBytes());
+                assertThat(host(heap.node()).percentWithLeaderState()).isBetween(56L, 74L);
+            });
             String json = "{\"Node\": \"n%d\", \"Address\": \"10.0.0.1\"}".formatted(nextKey);
             leader.admission.propose(
                     new CatalogOp.Register(Json.read(json.getBytes(UTF_8), CatalogRegistration.class)));
