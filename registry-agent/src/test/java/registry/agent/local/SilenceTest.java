@@ -78,6 +78,21 @@ class SilenceTest {
     }
 
     @ParameterizedTest
+    @CsvSource({"reload, true", "restart, true", "reload, false", "restart, false"})
+    void fileServiceThatTheApiReplacedIsNewOnlyAfterDeregistration(String method, boolean deregisters)
+            throws Exception {
+        apply("reload", web());
+        apply("api", web());
+        if (deregisters) {
+            local.state.removeService(ALLOW_ALL, "web");
+        }
+
+        apply(method, web("new"));
+
+        assertListedAsSilent("new", !deregisters);
+    }
+
+    @ParameterizedTest
     @CsvSource({
         "none, '', false", "none, critical, false", "maintenance, '', false",
         "passing, '', true", "passing, critical, false", "silent, critical, false"
