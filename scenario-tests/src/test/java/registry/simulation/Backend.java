@@ -2,6 +2,7 @@ package registry.simulation;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -44,6 +45,7 @@ final class Backend {
     private final int[] recentFailures = new int[20];
     private final Deque<Failures> consecutiveFailures = new ArrayDeque<>();
     private int lastFailure = -1000;
+    private List<App> serversAtLastFailure = List.of();
     private long successesSinceFailure = 1000;
     private final Deque<Failures> failuresOfFault = new ArrayDeque<>();
     private boolean hadNoServer;
@@ -110,8 +112,11 @@ final class Backend {
         // The failures of an empty backend say nothing about the servers that it gets later.
         boolean isObserved = isMonitored && !available.isEmpty();
         extend(consecutiveFailures, isObserved && errorRate > 0 && failures == requests, now, failures);
-        extend(failuresOfFault, isObserved && errorRate > 0.049, now, failures);
         lastFailure = failures > 0 ? now : lastFailure;
+        serversAtLastFailure = failures > 0 ? available : serversAtLastFailure;
+        // If the failures stop and other servers take over, the risk may end. Later failures start a new one.
+        boolean mayHaveRecovered = now - lastFailure >= 10 && Collections.disjoint(serversAtLastFailure, available);
+        extend(failuresOfFault, isObserved && errorRate > 0.049 && !mayHaveRecovered, now, failures);
         successesSinceFailure = failures > 0 ? 0 : successesSinceFailure + requests;
 
         boolean hasNoServer = available.isEmpty() && !key.contains(":");
